@@ -25,7 +25,7 @@ pub fn documentation() -> String {
          \n\
          **No effect** marks keys that are validated and described, but change nothing. Setting one logs a warning.\n\
          \n\
-         Files use Java's properties syntax, in UTF-8, UTF-16 or ISO-8859-1, with or without a byte order mark.\n\
+         Files use Java's properties syntax, in UTF-8, ISO-8859-1, or UTF-16 with a byte order mark.\n\
          Blanks around values and quotes around data directories are removed. A directory that was formatted under\n\
          Java's literal reading of the path stays in use, with a warning. Samples are in [config/](../../config).\n\
          \n\

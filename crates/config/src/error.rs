@@ -278,7 +278,7 @@ pub enum ConfigError {
     },
     /// A properties file is not text in a supported encoding.
     #[error(
-        "The file is not text in UTF-8, UTF-16 or ISO-8859-1, or mixes them. Save it as UTF-8."
+        "The file is not text in UTF-8, ISO-8859-1, or UTF-16 with a byte order mark, or mixes them. Save it as UTF-8."
     )]
     Encoding,
     /// A provider cannot be created, or cannot supply a valid value.

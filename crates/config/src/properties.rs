@@ -58,14 +58,20 @@ impl Properties {
         Self::of_text(text, Syntax::Java)
     }
 
-    /// Reads a file that a person has edited: UTF-8 or UTF-16 with or without a byte order mark, else
+    /// Reads a file that a person has edited: UTF-8, or UTF-16 with a byte order mark, else
     /// ISO-8859-1. Invisible characters around keys count as blanks.
     ///
     /// # Errors
     /// [`ConfigError::Encoding`] for other encodings, and the errors of [`Self::parse`].
     pub fn decode(bytes: &[u8]) -> Result<Self, ConfigError> {
         let mut properties = Self::of_text(&encoding::decode(bytes)?, Syntax::Edited)?;
-        if encoding::utf_16_order(bytes).is_none() {
+        if encoding::is_utf_16(bytes) {
+            // ASCII that was appended to the file reads as a key of other characters, without a value.
+            let mut entries = properties.iter();
+            if entries.any(|(key, value)| !key.is_ascii() && value.is_empty()) {
+                return Err(ConfigError::Encoding);
+            }
+        } else {
             // No node has run with a file that has no literal reading.
             properties.literal = Self::parse(bytes).ok().map(|literal| literal.to_map());
             properties.is_latin_1 = str::from_utf8(bytes).is_err();
@@ -266,11 +272,10 @@ mod tests {
             "\u{a0}a\u{a0}=\u{3000}데이터 \n\u{feff}b\u{200b}=2\t\n\u{1a}".into(),
             [b"#\xe9\n", text.as_bytes()].concat(),
         ];
-        for text in [text.to_owned(), format!("\u{feff}{text}")] {
-            files.push(text.encode_utf16().flat_map(u16::to_le_bytes).collect());
-            files.push(text.encode_utf16().flat_map(u16::to_be_bytes).collect());
-            files.push(text.into_bytes());
-        }
+        let marked = format!("\u{feff}{text}");
+        files.push(marked.encode_utf16().flat_map(u16::to_le_bytes).collect());
+        files.push(marked.encode_utf16().flat_map(u16::to_be_bytes).collect());
+        files.extend([marked.into_bytes(), text.into()]);
         for file in files {
             let read = Properties::decode(&file).unwrap().resolve(&[]).unwrap();
             assert!(read.iter().eq([("a", "데이터"), ("b", "2")]), "{file:?}");
@@ -283,6 +288,7 @@ mod tests {
             &b"\xff\xfe\0\0a\0\0\0"[..],
             b"\xff\xfea",
             b"a=1\nb\0=\0",
+            b"a\0=\0b\0",
             b"\xff\xfea\0\n\0node.id=1\n",
         ] {
             assert_eq!(Properties::decode(file), Err(ConfigError::Encoding));

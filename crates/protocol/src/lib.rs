@@ -164,8 +164,8 @@
 //! # Stored records
 //!
 //! [`metadata`], [`group`], [`transaction`] and [`share`] decode the records of Kafka's internal
-//! topics; [`quorum_state`] reads and writes the file `quorum-state`. With the feature `json`, the
-//! module `json` converts messages and records from and to the JSON form that Kafka's tools print.
+//! topics. With the feature `quorum-state`, the module `quorum_state` reads and writes the file of that name. With the
+//! feature `json`, the module `json` converts messages and records from and to the JSON form that Kafka's tools print.
 //!
 //! # Guarantees
 //!
@@ -208,6 +208,7 @@ pub mod health_report;
 pub mod json;
 mod persisted;
 mod prelude;
+#[cfg(feature = "quorum-state")]
 pub mod quorum_state;
 mod recode;
 mod records;

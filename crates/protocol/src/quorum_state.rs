@@ -18,15 +18,12 @@
 //! assert_eq!(quorum_state::to_text(&state, version), text);
 //! ```
 
-use std::{borrow::Cow, fmt::Write as _};
+use std::borrow::Cow;
 
 use ottla_types::Uuid;
+use serde_json::{Map, Value, json};
 
 use crate::messages::{QuorumStateData, quorum_state_data::Voter};
-
-mod scan;
-
-use scan::Item;
 
 /// Why a text is not the content of a `quorum-state` file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -36,11 +33,8 @@ pub enum QuorumStateError {
     #[error("file ended prematurely")]
     Empty,
     /// The first line is not a JSON object.
-    #[error("not a JSON object, from byte {at} on")]
-    NoObject {
-        /// Position of the first byte that does not fit, from 0.
-        at: usize,
-    },
+    #[error("not a JSON object: {0}")]
+    NoObject(String),
     /// The version is neither 0 nor 1.
     #[error("data_version {0} is not known")]
     UnknownVersion(i64),
@@ -57,12 +51,10 @@ pub enum QuorumStateError {
 /// that version is missing.
 pub fn parse(text: &str) -> Result<(QuorumStateData<'static>, i16), QuorumStateError> {
     let line = text.lines().next().ok_or(QuorumStateError::Empty)?;
-    let item = scan::scan(line).map_err(|at| QuorumStateError::NoObject { at })?;
-    let Item::Object(fields) = item else {
-        return Err(QuorumStateError::NoObject { at: 0 });
-    };
-    let fields = Fields(fields);
-    let version = match fields.number("data_version")? {
+    let fields: Map<String, Value> = serde_json::from_str(line)
+        .map_err(|error| QuorumStateError::NoObject(error.to_string()))?;
+    let fields = Fields(&fields);
+    let version = match fields.get("data_version", Value::as_i64)? {
         0 => 0,
         1 => 1,
         other => return Err(QuorumStateError::UnknownVersion(other)),
@@ -74,12 +66,12 @@ pub fn parse(text: &str) -> Result<(QuorumStateData<'static>, i16), QuorumStateE
         ..QuorumStateData::default()
     };
     if version == 0 {
-        state.cluster_id = Cow::Owned(fields.text("clusterId")?.to_owned());
-        state.applied_offset = fields.number("appliedOffset")?;
+        state.cluster_id = Cow::Owned(fields.get("clusterId", Value::as_str)?.to_owned());
+        state.applied_offset = fields.get("appliedOffset", Value::as_i64)?;
         state.current_voters = fields.voters()?;
     } else {
-        let id = fields.text("votedDirectoryId")?.parse::<Uuid>();
-        state.voted_directory_id = id.map_err(|_| QuorumStateError::Field("votedDirectoryId"))?;
+        let id = |value: &Value| value.as_str()?.parse::<Uuid>().ok();
+        state.voted_directory_id = fields.get("votedDirectoryId", id)?;
     }
     Ok((state, version))
 }
@@ -88,119 +80,57 @@ pub fn parse(text: &str) -> Result<(QuorumStateData<'static>, i16), QuorumStateE
 /// does not.
 #[must_use]
 pub fn to_text(state: &QuorumStateData<'_>, version: i16) -> String {
-    let mut text = String::from("{");
-    if version == 0 {
-        text.push_str("\"clusterId\":");
-        push_quoted(&mut text, &state.cluster_id);
-        text.push(',');
-    }
-    let (leader, epoch, voted) = (state.leader_id, state.leader_epoch, state.voted_id);
-    put(
-        &mut text,
-        format_args!("\"leaderId\":{leader},\"leaderEpoch\":{epoch},\"votedId\":{voted},"),
-    );
-    if version == 0 {
-        let applied = state.applied_offset;
-        put(
-            &mut text,
-            format_args!("\"appliedOffset\":{applied},\"currentVoters\":"),
-        );
-        push_voters(&mut text, state.current_voters.as_deref());
-        text.push_str(",\"data_version\":0}");
+    let content = if version == 0 {
+        let voter = |voter: &Voter<'_>| json!({"voterId": voter.voter_id});
+        let voters = state.current_voters.as_ref();
+        json!({
+            "clusterId": state.cluster_id,
+            "leaderId": state.leader_id,
+            "leaderEpoch": state.leader_epoch,
+            "votedId": state.voted_id,
+            "appliedOffset": state.applied_offset,
+            "currentVoters": voters.map(|voters| Vec::from_iter(voters.iter().map(voter))),
+            "data_version": version,
+        })
     } else {
-        let id = state.voted_directory_id;
-        put(
-            &mut text,
-            format_args!("\"votedDirectoryId\":\"{id}\",\"data_version\":{version}}}"),
-        );
-    }
-    text
-}
-
-fn push_voters(text: &mut String, voters: Option<&[Voter<'_>]>) {
-    let Some(voters) = voters else {
-        text.push_str("null");
-        return;
+        json!({
+            "leaderId": state.leader_id,
+            "leaderEpoch": state.leader_epoch,
+            "votedId": state.voted_id,
+            "votedDirectoryId": state.voted_directory_id.to_string(),
+            "data_version": version,
+        })
     };
-    text.push('[');
-    for (index, voter) in voters.iter().enumerate() {
-        let comma = if index == 0 { "" } else { "," };
-        put(
-            text,
-            format_args!("{comma}{{\"voterId\":{}}}", voter.voter_id),
-        );
-    }
-    text.push(']');
+    content.to_string()
 }
 
-fn push_quoted(text: &mut String, plain: &str) {
-    text.push('"');
-    for char in plain.chars() {
-        match char {
-            '"' => text.push_str("\\\""),
-            '\\' => text.push_str("\\\\"),
-            '\n' => text.push_str("\\n"),
-            '\r' => text.push_str("\\r"),
-            '\t' => text.push_str("\\t"),
-            '\u{8}' => text.push_str("\\b"),
-            '\u{c}' => text.push_str("\\f"),
-            control if control < ' ' => put(text, format_args!("\\u{:04X}", u32::from(control))),
-            other => text.push(other),
-        }
-    }
-    text.push('"');
-}
+struct Fields<'a>(&'a Map<String, Value>);
 
-/// Writing to a `String` cannot fail.
-fn put(text: &mut String, arguments: std::fmt::Arguments<'_>) {
-    text.write_fmt(arguments).unwrap_or_default();
-}
-
-struct Fields(Vec<(String, Item)>);
-
-impl Fields {
-    fn find(&self, name: &'static str) -> Result<&Item, QuorumStateError> {
-        // As in Apache Kafka, the last of several fields of one name counts.
-        let found = self.0.iter().rev().find(|(found, _)| found == name);
-        found
-            .map(|(_, item)| item)
-            .ok_or(QuorumStateError::Field(name))
-    }
-
-    fn number(&self, name: &'static str) -> Result<i64, QuorumStateError> {
-        match self.find(name)? {
-            Item::Number(number) => Ok(*number),
-            _ => Err(QuorumStateError::Field(name)),
-        }
+impl<'a> Fields<'a> {
+    fn get<T>(
+        &self,
+        name: &'static str,
+        convert: impl FnOnce(&'a Value) -> Option<T>,
+    ) -> Result<T, QuorumStateError> {
+        let value = self.0.get(name).and_then(convert);
+        value.ok_or(QuorumStateError::Field(name))
     }
 
     fn int(&self, name: &'static str) -> Result<i32, QuorumStateError> {
-        let number = self.number(name)?;
-        i32::try_from(number).map_err(|_| QuorumStateError::Field(name))
-    }
-
-    fn text(&self, name: &'static str) -> Result<&str, QuorumStateError> {
-        match self.find(name)? {
-            Item::Text(text) => Ok(text),
-            _ => Err(QuorumStateError::Field(name)),
-        }
+        self.get(name, |value| value.as_i64()?.try_into().ok())
     }
 
     fn voters(&self) -> Result<Option<Vec<Voter<'static>>>, QuorumStateError> {
-        const NAME: &str = "currentVoters";
-        let items = match self.find(NAME)? {
-            Item::Null => return Ok(None),
-            Item::Array(items) => items,
-            _ => return Err(QuorumStateError::Field(NAME)),
-        };
-        let voter = |item: &Item| match item {
-            Item::Object(fields) => Ok(Voter {
-                voter_id: Self(fields.clone()).int("voterId")?,
+        let voter = |value: &Value| {
+            Some(Voter {
+                voter_id: value.get("voterId")?.as_i64()?.try_into().ok()?,
                 ..Voter::default()
-            }),
-            _ => Err(QuorumStateError::Field(NAME)),
+            })
         };
-        items.iter().map(voter).collect::<Result<_, _>>().map(Some)
+        self.get("currentVoters", |value| match value {
+            Value::Null => Some(None),
+            _ => Some(Some(value.as_array()?.iter().map(voter).collect::<Option<_>>()?)),
+        })
     }
 }
 
@@ -231,7 +161,7 @@ mod tests {
     fn spaces_unknown_fields_and_escaped_characters_are_accepted() {
         let text = "{ \"data_version\" : 0, \"x\" : [ {\"y\":true}, 1.5e3 ], \"leaderId\":-1,\"leaderEpoch\":0,\n\"votedId\":-1}";
         assert!(
-            matches!(parse(text), Err(QuorumStateError::NoObject { .. })),
+            matches!(parse(text), Err(QuorumStateError::NoObject(_))),
             "one line only"
         );
         let text = text.replace('\n', " ");
@@ -265,7 +195,7 @@ mod tests {
             "{,}",
         ] {
             assert!(
-                matches!(parse(text), Err(QuorumStateError::NoObject { .. })),
+                matches!(parse(text), Err(QuorumStateError::NoObject(_))),
                 "{text}"
             );
         }

@@ -1,4 +1,4 @@
-//! Java's string hash and `HashMap` order, on which Kafka's protocol and the output of its tools depend.
+//! Java's string hash, `HashMap` order and durations, on which Kafka's protocol, settings and tools depend.
 
 /// The result of Java's `String.hashCode` for `text`.
 #[must_use]
@@ -30,6 +30,61 @@ fn bucket_count(len: usize) -> usize {
     needed.max(16).next_power_of_two()
 }
 
+/// The milliseconds of a text that `Duration.parse` accepts, such as `P1DT2H3M4.5S`. It may be in any case, and
+/// have a sign in front of the whole and of each part.
+#[must_use]
+pub fn duration_ms(text: &str) -> Option<i64> {
+    let upper = text.to_ascii_uppercase();
+    let (negative, rest) = match upper.strip_prefix('-') {
+        Some(rest) => (true, rest),
+        None => (false, upper.strip_prefix('+').unwrap_or(&upper)),
+    };
+    let rest = rest.strip_prefix('P')?;
+    let (days, time) = match rest.split_once('T') {
+        Some((days, time)) if !time.is_empty() => (days, time),
+        Some(_) => return None,
+        None => (rest, ""),
+    };
+    let mut total: i64 = 0;
+    let mut parts = 0;
+    if !days.is_empty() {
+        total = days
+            .strip_suffix('D')?
+            .parse::<i64>()
+            .ok()?
+            .checked_mul(86_400_000)?;
+        parts += 1;
+    }
+    let mut time = time;
+    for (unit, scale) in [('H', 3_600_000), ('M', 60_000)] {
+        if let Some((number, rest)) = time.split_once(unit) {
+            total = total.checked_add(number.parse::<i64>().ok()?.checked_mul(scale)?)?;
+            time = rest;
+            parts += 1;
+        }
+    }
+    if let Some(seconds) = time.strip_suffix('S') {
+        total = total.checked_add(seconds_ms(seconds)?)?;
+        time = "";
+        parts += 1;
+    }
+    (time.is_empty() && parts > 0).then_some(total)?.checked_mul(if negative { -1 } else { 1 })
+}
+
+fn seconds_ms(text: &str) -> Option<i64> {
+    let (whole, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
+    if fraction.len() > 9 || !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    let thousandths = format!("{fraction:0<3}").get(..3)?.parse::<i64>().ok()?;
+    let base = whole.parse::<i64>().ok()?.checked_mul(1000)?;
+    base.checked_add(if whole.starts_with('-') {
+        -thousandths
+    } else {
+        thousandths
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -37,6 +92,28 @@ mod tests {
     fn order<const N: usize>(mut names: [&'static str; N]) -> [&'static str; N] {
         sort_like_hash_map(&mut names, |name| name);
         names
+    }
+
+    #[test]
+    fn durations_are_read_as_iso_8601() {
+        for (text, expected) in [
+            ("P1DT2H3M4.5S", Some(93_784_500)),
+            ("pt1h", Some(3_600_000)),
+            ("-PT1H", Some(-3_600_000)),
+            ("PT-1.25S", Some(-1_250)),
+            ("pt-0,25s", Some(-250)),
+            ("-PT1H-1M", Some(-3_540_000)),
+            ("P1DT", None),
+            ("P99999999999999999D", None),
+            ("P1W", None),
+            ("P1Y", None),
+            ("PT", None),
+            ("P", None),
+            ("PT1M1H", None),
+            ("foo", None),
+        ] {
+            assert_eq!(duration_ms(text), expected, "{text}");
+        }
     }
 
     #[test]

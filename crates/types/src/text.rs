@@ -1,9 +1,14 @@
-//! Text in log lines, messages and displayed commands: names that clients choose, lists, counts and times.
+//! Text in log lines, messages and displayed commands: names that clients choose, lists, counts, sizes and times.
 //!
 //! Show names through this module, not with `{:?}` or `escape_debug`, which also escape backslashes, quotes and combining
 //! marks. An operator could then not copy a principal such as `User:O=Acme\, Inc.` into an ACL.
 
+mod units;
+
 use std::fmt::{self, Display, Write as _};
+
+use jiff::Timestamp;
+pub use units::{Number, UNKNOWN, by_count, compact, counted, duration, grouped, plural, size};
 
 /// Whether a character acts on a terminal, breaks or reorders a line, or is an invisible space.
 #[must_use]
@@ -72,7 +77,6 @@ pub fn joined(items: impl IntoIterator<Item: Display>) -> String {
 }
 
 /// The first `limit` items and the number of the others, such as `a, b and 3 more`.
-#[doc(hidden)]
 pub fn abridged(items: impl IntoIterator<Item: Display>, limit: usize) -> String {
     let mut items = items.into_iter().fuse();
     let shown = joined(items.by_ref().take(limit));
@@ -82,61 +86,18 @@ pub fn abridged(items: impl IntoIterator<Item: Display>, limit: usize) -> String
     }
 }
 
-/// The ending of a regular noun after `count`.
-#[doc(hidden)]
-pub fn plural<N: PartialEq + From<u8>>(count: N) -> &'static str {
-    if count == N::from(1) { "" } else { "s" }
-}
-
-/// A count with a regular noun, such as `1 topic` or `2 topics`.
-#[doc(hidden)]
-pub fn counted<N: Copy + Display + PartialEq + From<u8>>(count: N, noun: &str) -> String {
-    format!("{count} {noun}{}", plural(count))
-}
-
 /// A time in UTC, such as `2026-01-31T12:00:00.250Z`. A time that has no date is shown as its number.
-#[doc(hidden)]
+#[must_use]
 pub fn utc_millis(epoch_ms: i64) -> String {
-    match date_time(epoch_ms, 'T') {
-        Some(time) => format!("{time}.{:03}Z", epoch_ms.rem_euclid(1000)),
-        None => epoch_ms.to_string(),
-    }
+    Timestamp::from_millisecond(epoch_ms)
+        .map_or_else(|_| epoch_ms.to_string(), |time| format!("{time:.3}"))
 }
 
 /// Like [`utc_millis`], without trailing zeros in the fraction of a second.
-#[doc(hidden)]
+#[must_use]
 pub fn utc(epoch_ms: i64) -> String {
-    let text = utc_millis(epoch_ms);
-    match text.strip_suffix('Z') {
-        Some(time) => format!("{}Z", time.trim_end_matches('0').trim_end_matches('.')),
-        None => text,
-    }
-}
-
-/// The date, `separator` and the time to the second, in UTC. `None` outside the range that `jiff` parses, which is
-/// about the years -9999 to 9999.
-#[doc(hidden)]
-pub fn date_time(epoch_ms: i64, separator: char) -> Option<String> {
-    let seconds = epoch_ms.div_euclid(1000);
-    if !(-377_705_023_201..=253_402_207_200).contains(&seconds) {
-        return None;
-    }
-    // H. Hinnant's `civil_from_days`. An era has 400 years, which begin in March.
-    let days = seconds.div_euclid(86_400) + 719_468;
-    let (era, day_of_era) = (days.div_euclid(146_097), days.rem_euclid(146_097));
-    let year_of_era =
-        (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * shifted + 2) / 5 + 1;
-    let month = (shifted + 2) % 12 + 1;
-    let year = year_of_era + era * 400 + i64::from(month <= 2);
-    let width = if year < 0 { 7 } else { 4 };
-    let time = seconds.rem_euclid(86_400);
-    let (hour, minute, second) = (time / 3600, time / 60 % 60, time % 60);
-    Some(format!(
-        "{year:0width$}-{month:02}-{day:02}{separator}{hour:02}:{minute:02}:{second:02}"
-    ))
+    Timestamp::from_millisecond(epoch_ms)
+        .map_or_else(|_| epoch_ms.to_string(), |time| time.to_string())
 }
 
 /// `word` as one argument that has the same value in sh, bash, zsh and fish.

@@ -10,7 +10,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError};
 use ottla_config::BrokerConfig;
 use ottla_node::{CleaningFault, CleaningJob, Node, Partition};
 use ottla_storage::{CleanError, Cleaned, OffsetMap};
-use ottla_types::Saturate;
+use ottla_types::{Saturate, text::by_count};
 use tracing::{error, info, warn};
 
 use super::{Threads, dispatch::Dispatch, rate::Rate};
@@ -216,7 +216,7 @@ impl CleanerThread {
                 Ok(0) => {}
                 Ok(count) => info!(
                     "Removed {count} empty {} from {}",
-                    if count == 1 { "batch" } else { "batches" },
+                    by_count(count, "batch", "batches"),
                     partition.name()
                 ),
                 Err(fault) => {

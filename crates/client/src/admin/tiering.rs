@@ -19,9 +19,9 @@ use ottla_protocol::messages::{
     describe_log_dirs_request::DescribableLogDirTopic,
 };
 pub use ottla_tiering::{BackupReport, METADATA_TOPIC, PartitionReport, TieringReport};
-use ottla_types::{ErrorCode, TopicPartition, text::Escaped};
+use ottla_types::{ErrorCode, TopicPartition, text::{Escaped, duration}};
 
-use super::{partitions::requests::by_topic, why::text::roughly};
+use super::partitions::requests::by_topic;
 use crate::{Admin, ClientError, Reply};
 
 /// The age from which an unanswered call to the store explains why something waits.
@@ -105,7 +105,7 @@ pub(crate) fn store_trouble(broker: i32, report: &TieringReport) -> Option<Strin
         ));
     }
     let wait = report.oldest_call.filter(|it| *it >= NOTICEABLE_WAIT)?;
-    let wait = roughly(wait.as_secs_f64());
+    let wait = duration(wait);
     Some(format!(
         "The store has not answered broker {broker} for {wait}."
     ))

@@ -1,5 +1,7 @@
 //! Conditions on values, beyond their type.
 
+use ottla_types::java::duration_ms;
+
 use super::{value::Value, voters};
 use crate::error::{ConfigError, Reason};
 
@@ -226,88 +228,16 @@ impl OffsetReset {
             "latest" => Some(Self::Latest),
             _ => {
                 let duration = text.strip_prefix("by_duration:")?;
-                let ms = parse_duration_ms(duration)?;
+                let ms = duration_ms(duration)?;
                 (ms >= 0).then_some(Self::ByDuration(ms))
             }
         }
     }
 }
 
-/// Milliseconds of an ISO 8601 duration of days, hours, minutes and seconds: `P1DT2H3M4.5S`, in any case,
-/// with a sign in front of the whole and of each part.
-pub(crate) fn parse_duration_ms(text: &str) -> Option<i64> {
-    let upper = text.to_ascii_uppercase();
-    let (negative, rest) = match upper.strip_prefix('-') {
-        Some(rest) => (true, rest),
-        None => (false, upper.strip_prefix('+').unwrap_or(&upper)),
-    };
-    let rest = rest.strip_prefix('P')?;
-    let (days, time) = match rest.split_once('T') {
-        Some((days, time)) if !time.is_empty() => (days, time),
-        Some(_) => return None,
-        None => (rest, ""),
-    };
-    let mut total: i64 = 0;
-    let mut parts = 0;
-    if !days.is_empty() {
-        total = days
-            .strip_suffix('D')?
-            .parse::<i64>()
-            .ok()?
-            .checked_mul(86_400_000)?;
-        parts += 1;
-    }
-    let mut time = time;
-    for (unit, scale) in [('H', 3_600_000), ('M', 60_000)] {
-        if let Some((number, rest)) = time.split_once(unit) {
-            total = total.checked_add(number.parse::<i64>().ok()?.checked_mul(scale)?)?;
-            time = rest;
-            parts += 1;
-        }
-    }
-    if let Some(seconds) = time.strip_suffix('S') {
-        total = total.checked_add(seconds_ms(seconds)?)?;
-        time = "";
-        parts += 1;
-    }
-    (time.is_empty() && parts > 0).then_some(if negative { -total } else { total })
-}
-
-fn seconds_ms(text: &str) -> Option<i64> {
-    let (whole, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
-    if fraction.len() > 9 || !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
-        return None;
-    }
-    let thousandths = format!("{fraction:0<3}").get(..3)?.parse::<i64>().ok()?;
-    let base = whole.parse::<i64>().ok()?.checked_mul(1000)?;
-    base.checked_add(if whole.starts_with('-') {
-        -thousandths
-    } else {
-        thousandths
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn durations_are_read_as_iso_8601() {
-        for (text, expected) in [
-            ("P1DT2H3M4.5S", Some(93_784_500)),
-            ("pt1h", Some(3_600_000)),
-            ("-PT1H", Some(-3_600_000)),
-            ("PT-1.25S", Some(-1_250)),
-            ("P1W", None),
-            ("P1Y", None),
-            ("PT", None),
-            ("P", None),
-            ("PT1M1H", None),
-            ("foo", None),
-        ] {
-            assert_eq!(parse_duration_ms(text), expected, "{text}");
-        }
-    }
 
     #[test]
     fn a_list_loses_its_duplicates() {

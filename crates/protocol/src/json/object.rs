@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use ottla_wire::UnknownTags;
 use serde_json::{Map, Value};
+use data_encoding::HEXLOWER_PERMISSIVE;
 
 use super::{Json, JsonError};
 
@@ -127,23 +128,13 @@ impl<'v> ObjectReader<'v> {
         let wrong = || JsonError::wrong_type("a list of tags").inside(&UNKNOWN_TAGS);
         for entry in list.as_array().ok_or_else(wrong)? {
             let tag = entry.get("tag").and_then(Value::as_u64);
-            let bytes = entry.get("hex").and_then(Value::as_str).and_then(unhex);
+            let bytes = entry.get("hex").and_then(Value::as_str);
+let bytes = bytes.and_then(|hex| HEXLOWER_PERMISSIVE.decode(hex.as_bytes()).ok());
             let tag = tag.and_then(|tag| u32::try_from(tag).ok());
             tags.push(tag.ok_or_else(wrong)?, &bytes.ok_or_else(wrong)?);
         }
         Ok(tags)
     }
-}
-
-fn unhex(text: &str) -> Option<Vec<u8>> {
-    let digits: Option<Vec<u32>> = text.chars().map(|digit| digit.to_digit(16)).collect();
-    digits?
-        .chunks(2)
-        .map(|pair| match pair {
-            [high, low] => u8::try_from((high << 4) | low).ok(),
-            _ => None,
-        })
-        .collect()
 }
 
 /// The JSON field from which unknown tagged fields are read.

@@ -6,6 +6,7 @@ use x509_parser::{
     oid_registry::OID_X509_COMMON_NAME,
     x509::{AttributeTypeAndValue, X509Name},
 };
+use data_encoding::HEXLOWER;
 
 /// The attribute types that RFC 2253 writes by name.
 const KEYWORDS: [(&str, &str); 9] = [
@@ -115,7 +116,7 @@ fn attribute(attribute: &AttributeTypeAndValue<'_>) -> Option<String> {
         return Some(format!("{keyword}={}", escape(&text)));
     }
     let der = attribute.attr_value().to_der_vec().ok()?;
-    let hex: String = der.iter().map(|byte| format!("{byte:02x}")).collect();
+    let hex = HEXLOWER.encode(&der);
     Some(format!("{}=#{hex}", keyword.unwrap_or(&oid)))
 }
 

@@ -8,10 +8,10 @@ use std::{
 };
 
 use ottla_client::Admin;
-use ottla_types::cluster_mirror::MirrorState;
+use ottla_types::{cluster_mirror::MirrorState, text::duration};
 use serde::{Deserialize, Serialize};
 
-pub use self::verdict::{Verdict, age_text};
+pub use self::verdict::Verdict;
 use crate::{
     Failure, Problem, Remark, Report, Subject,
     report::{self, LinkReport, PartitionReport, TopicReport},
@@ -390,7 +390,7 @@ impl TopicStatus {
                     format!(
                         "Partition {} has not advanced for {}.",
                         it.index,
-                        age_text(age)
+                        duration(age)
                     )
                 }),
             }

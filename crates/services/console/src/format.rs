@@ -4,148 +4,28 @@ use std::fmt::Display;
 
 use jiff::Timestamp;
 use ottla_operations::topic_use::Last;
-
-const UNKNOWN: &str = "–";
-
-/// A number of any type, a reference to one, or an optional one.
-pub(crate) trait Number {
-    fn value(&self) -> Option<f64>;
-
-    /// The exact value, if the type is an integer.
-    fn integer(&self) -> Option<i128> {
-        None
-    }
-}
-
-macro_rules! integers {
-    ($($type:ty),*) => {$(
-        impl Number for $type {
-            fn value(&self) -> Option<f64> {
-                Some(*self as f64)
-            }
-
-            fn integer(&self) -> Option<i128> {
-                i128::try_from(*self).ok()
-            }
-        }
-    )*};
-}
-integers!(i16, u16, i32, i64, u32, u64, usize);
-
-impl Number for f64 {
-    fn value(&self) -> Option<f64> {
-        self.is_finite().then_some(*self)
-    }
-}
-
-impl<T: Number> Number for Option<T> {
-    fn value(&self) -> Option<f64> {
-        self.as_ref()?.value()
-    }
-
-    fn integer(&self) -> Option<i128> {
-        self.as_ref()?.integer()
-    }
-}
-
-impl<T: Number> Number for &T {
-    fn value(&self) -> Option<f64> {
-        T::value(self)
-    }
-
-    fn integer(&self) -> Option<i128> {
-        T::integer(self)
-    }
-}
-
-fn known(number: impl Number, text: impl FnOnce(f64) -> String) -> String {
-    number.value().map_or_else(|| UNKNOWN.to_owned(), text)
-}
-
-/// At most one decimal, and none from 100 on.
-fn short(value: f64) -> String {
-    let decimals = usize::from(value.abs() < 100.0);
-    let text = format!("{value:.decimals$}");
-    text.strip_suffix(".0").unwrap_or(&text).to_owned()
-}
-
-fn scaled(mut value: f64, base: f64, units: &[&str]) -> String {
-    let mut unit = 0;
-    while value.abs() >= base - 0.5 && unit + 1 < units.len() {
-        value /= base;
-        unit += 1;
-    }
-    format!("{}{}", short(value), units[unit])
-}
-
-/// `1,234,567`
-pub(crate) fn count(number: impl Number) -> String {
-    let plain = match (number.integer(), number.value()) {
-        (Some(integer), _) => integer.to_string(),
-        (None, Some(value)) => format!("{value:.0}"),
-        (None, None) => return UNKNOWN.to_owned(),
-    };
-    let digits = plain.trim_start_matches('-');
-    let mut text = plain[..plain.len() - digits.len()].to_owned();
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index) % 3 == 0 {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
+pub(crate) use ottla_types::text::{Number, compact, duration, grouped as count, size as bytes};
+use ottla_types::text::{UNKNOWN, joined};
 
 /// `1 topic`, `2 topics`
 pub(crate) fn plural(number: impl Number, noun: &str) -> String {
-    let ending = if number.integer() == Some(1) { "" } else { "s" };
+    let ending = ottla_types::text::plural(&number);
     format!("{} {noun}{ending}", count(number))
-}
-
-/// `1.2M`
-pub(crate) fn compact(number: impl Number) -> String {
-    known(number, |it| scaled(it, 1000.0, &["", "k", "M", "G", "T"]))
 }
 
 /// `1.2k/s`
 pub(crate) fn rate(per_second: impl Number) -> String {
-    known(per_second, |it| format!("{}/s", compact(it)))
-}
-
-/// `1.5 MiB`
-pub(crate) fn bytes(number: impl Number) -> String {
-    let units = [" B", " KiB", " MiB", " GiB", " TiB", " PiB", " EiB"];
-    known(number, |it| scaled(it, 1024.0, &units))
+    per_second.shown_as(|it| format!("{}/s", compact(it)))
 }
 
 /// `1.5 MiB/s`
 pub(crate) fn byte_rate(per_second: impl Number) -> String {
-    known(per_second, |it| format!("{}/s", bytes(it)))
+    per_second.shown_as(|it| format!("{}/s", bytes(it)))
 }
 
 /// `42%` for 0.42
 pub(crate) fn percent(fraction: impl Number) -> String {
-    known(fraction, |it| format!("{:.0}%", it * 100.0))
-}
-
-/// `250 ms`, `1.5 h`, `7 days`
-pub(crate) fn duration(milliseconds: impl Number) -> String {
-    let units = [
-        (86_400_000.0, "days"),
-        (3_600_000.0, "h"),
-        (60_000.0, "min"),
-        (1000.0, "s"),
-    ];
-    known(milliseconds, |it| {
-        let (size, unit) = units
-            .into_iter()
-            .find(|(size, _)| it.abs() >= *size)
-            .unwrap_or((1.0, "ms"));
-        match (short(it / size), unit) {
-            (number, "days") if number == "1" => "1 day".to_owned(),
-            (number, unit) => format!("{number} {unit}"),
-        }
-    })
+    fraction.shown_as(|it| format!("{:.0}%", it * 100.0))
 }
 
 /// The wall clock, in milliseconds since the epoch.
@@ -178,7 +58,7 @@ pub(crate) fn ago(epoch_ms: impl Number) -> String {
 
 /// `5 min ago`, `Never`, `Not for 3 days`, `Unknown`
 pub(crate) fn last_use(last: Last) -> String {
-    let mut text = last.text(|time| duration(time.as_secs_f64() * 1000.0));
+    let mut text = last.text(duration);
     text[..1].make_ascii_uppercase();
     text
 }
@@ -194,11 +74,8 @@ pub(crate) const fn least_age(last: Last) -> Option<f64> {
 
 /// `1, 2, 3`
 pub(crate) fn list(items: impl IntoIterator<Item = impl Display>) -> String {
-    let items: Vec<_> = items.into_iter().map(|it| it.to_string()).collect();
-    if items.is_empty() {
-        return UNKNOWN.to_owned();
-    }
-    items.join(", ")
+    let text = joined(items);
+    if text.is_empty() { UNKNOWN.to_owned() } else { text }
 }
 
 /// `host:9092`, `[::1]:9092`
@@ -207,26 +84,4 @@ pub(crate) fn address(host: &str, port: impl Display) -> String {
         return format!("[{host}]:{port}");
     }
     format!("{host}:{port}")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn counts_are_exact() {
-        assert_eq!(count(i64::MAX), "9,223,372,036,854,775,807");
-        assert_eq!(count(-123_456), "-123,456");
-        assert_eq!(count(None::<i64>), "–");
-    }
-
-    #[test]
-    fn units_change_before_rounding_reaches_them() {
-        assert_eq!([999.0, 999.7, 1250.1].map(compact), ["999", "1k", "1.3k"]);
-        assert_eq!([0, 1536, 1 << 20].map(bytes), ["0 B", "1.5 KiB", "1 MiB"]);
-        assert_eq!(
-            [250, 5_400_000, 86_400_000].map(duration),
-            ["250 ms", "1.5 h", "1 day"]
-        );
-    }
 }

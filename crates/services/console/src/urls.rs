@@ -1,11 +1,12 @@
 //! Names in URLs.
 
-use std::fmt::{Display, Write as _};
+use std::fmt::Display;
 
 use axum::{
     extract::{FromRequestParts, Path},
     http::request::Parts,
 };
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::error::{Error, Result};
 
@@ -15,18 +16,10 @@ use crate::error::{Error, Result};
 /// that begin with `~` get the prefix `~`.
 pub(crate) fn segment(name: impl AsRef<str>) -> String {
     let name = name.as_ref();
-    let mut segment = String::with_capacity(name.len());
-    if matches!(name, "" | "." | "..") || name.starts_with('~') {
-        segment.push('~');
-    }
-    for byte in name.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            segment.push(char::from(byte));
-        } else {
-            write!(segment, "%{byte:02X}").unwrap_or_default();
-        }
-    }
-    segment
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    let needs_prefix = matches!(name, "" | "." | "..") || name.starts_with('~');
+    let prefix = if needs_prefix { "~" } else { "" };
+    format!("{prefix}{}", utf8_percent_encode(name, RESERVED))
 }
 
 /// The path of a topic. Its tabs are below it, and it redirects to the first.

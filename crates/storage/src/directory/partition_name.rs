@@ -75,22 +75,14 @@ pub fn current_name(partition: &TopicPartition) -> String {
 /// `Future`: Apache Kafka must read the whole topic back.
 #[must_use]
 pub fn suffixed_name(partition: &TopicPartition, unique: Uuid, role: Role) -> String {
-    let rest = format!("-{}.{}{}", partition.partition, Hex(unique), role.suffix());
+    let unique = u128::from_be_bytes(unique.0);
+    let rest = format!("-{}.{unique:032x}{}", partition.partition, role.suffix());
     let topic = &*partition.topic;
     let room = match role {
         Role::Current | Role::Future => topic.len(),
         Role::Deleted | Role::Stray => NAME_LIMIT.saturating_sub(rest.len()),
     };
     format!("{}{rest}", &topic[..topic.floor_char_boundary(room)])
-}
-
-struct Hex(Uuid);
-
-impl fmt::Display for Hex {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Uuid(bytes) = self.0;
-        bytes.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
-    }
 }
 
 fn is_topic(name: &str) -> bool {

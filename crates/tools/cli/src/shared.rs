@@ -26,4 +26,5 @@ pub(crate) mod subscription;
 pub(crate) mod text_search;
 pub(crate) mod tool_error;
 pub(crate) mod verifiable;
+pub(crate) mod transcoder;
 pub(crate) mod waiting;

@@ -3,6 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
 use ottla_mirror_maker::{FlowSnapshot, PartitionSnapshot, Snapshot, TopicSnapshot};
+use ottla_types::text::grouped;
 
 /// The widest column of names. Longer names are cut.
 const MAX_NAME: usize = 40;
@@ -42,9 +43,9 @@ impl Period<'_> {
         let total = self.total(flow);
         let mut parts = vec![
             format!("{} partitions in this process", total.partitions),
-            format!("{} records/s", count(total.records_per_second)),
+            format!("{} records/s", grouped(total.records_per_second)),
             format!("{:.1} MB/s", total.megabytes_per_second),
-            format!("{} records copied", count(total.records)),
+            format!("{} records copied", grouped(total.records)),
             format!(
                 "lag {}",
                 total.lag.map_or_else(|| "unknown".to_owned(), count)
@@ -53,7 +54,7 @@ impl Period<'_> {
         let mut behind: Vec<_> = flow.topics.iter().filter(|it| it.lag() > 0).collect();
         behind.sort_by_key(|it| Reverse(it.lag()));
         let named = behind.iter().take(LOGGED_TOPICS);
-        parts.extend(named.map(|it| format!("{} {}", it.name, count(it.lag()))));
+        parts.extend(named.map(|it| format!("{} {}", it.name, grouped(it.lag()))));
         let notes = [
             (total.blocked, "behind open transactions"),
             (total.waiting, "not started"),
@@ -244,14 +245,14 @@ impl Figures {
         ];
         let notes = notes.iter().filter(|it| it.0 > 0);
         let notes: Vec<_> = notes
-            .map(|(number, what)| format!("{} {what}", count(*number)))
+            .map(|(number, what)| format!("{} {what}", grouped(*number)))
             .collect();
         [
             self.partitions.to_string(),
             self.lag.map_or_else(|| "-".to_owned(), count),
-            count(self.records_per_second),
+            grouped(self.records_per_second),
             format!("{:.1}", self.megabytes_per_second),
-            count(self.records),
+            grouped(self.records),
             notes.join(", "),
         ]
     }
@@ -263,14 +264,6 @@ fn blocked(flow: &FlowSnapshot) -> impl Iterator<Item = (&str, i32, i64)> {
         let place = |it: &PartitionSnapshot| Some((&*topic.name, it.index, it.blocked_at?));
         topic.partitions.iter().filter_map(place)
     })
-}
-
-/// `1,234,567`.
-fn count(number: u64) -> String {
-    match number {
-        0..1000 => number.to_string(),
-        _ => format!("{},{:03}", count(number / 1000), number % 1000),
-    }
 }
 
 #[cfg(test)]

@@ -4,16 +4,10 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use futures_util::future::join_all;
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, text::counted};
 
 use super::{Goal, Layout};
-use crate::{
-    Admin, ClientError,
-    admin::{
-        coordinator_topics::{CoordinatorTopic, OFFSETS, SHARE_STATE, TRANSACTIONS},
-        why::text::{counted, named},
-    },
-};
+use crate::{Admin, ClientError, admin::{coordinator_topics::{CoordinatorTopic, OFFSETS, SHARE_STATE, TRANSACTIONS}, why::text::named}};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Restrictions {

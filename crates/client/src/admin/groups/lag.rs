@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::{join, join_all};
-use ottla_types::{ErrorCode, TopicPartition};
+use ottla_types::{ErrorCode, TopicPartition, text::counted};
 
 use super::{
     coordinators::{GroupResults, left_out, take},
@@ -13,10 +13,7 @@ use super::{
     status::Waiting,
     topics::{has_leader, partitions_in},
 };
-use crate::{
-    Admin, ClientError, ClusterMetadata, Isolation,
-    admin::{OffsetQuery, why::text::counted},
-};
+use crate::{Admin, ClientError, ClusterMetadata, Isolation, admin::OffsetQuery};
 
 /// A group with its position in each partition.
 #[derive(Clone, Debug)]

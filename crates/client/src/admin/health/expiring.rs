@@ -1,8 +1,7 @@
 //! Certificates and revocation lists, whose validity ends.
 
-use ottla_types::text::{Escaped, Quoted};
+use ottla_types::text::{Escaped, Quoted, counted};
 
-use crate::admin::why::text::counted;
 
 const SECONDS_PER_DAY: i64 = 24 * 3600;
 /// The time before its end from which a certificate is reported, in seconds.

@@ -2,17 +2,14 @@
 
 use std::{collections::BTreeSet, fmt};
 
-use ottla_types::system_topics::PROBE_TOPIC;
+use ottla_types::{system_topics::PROBE_TOPIC, text::counted};
 
 use super::{
     BrokerState, Health,
     judge::reason,
     observations::{Partition, Progress, QuorumView, majority},
 };
-use crate::admin::why::{
-    Cause, Diagnosis, Finding,
-    text::{counted, listed, named},
-};
+use crate::admin::why::{Cause, Diagnosis, Finding, text::{listed, named}};
 
 /// The answer to a question about a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

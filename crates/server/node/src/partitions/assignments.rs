@@ -18,9 +18,7 @@ use ottla_metadata::{
     state::{ConfigKind, Partition as PartitionRecord, PartitionEpoch, TopicChanges},
 };
 use ottla_quorum::{MetadataCommand, MetadataRequest};
-use ottla_types::{
-    ErrorCode, Mono, Offset, PartitionIndex, Saturate, TopicId, Uuid, text::counted,
-};
+use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, Saturate, TopicId, Uuid, text::{counted, by_count}};
 use parking_lot::Mutex;
 use tracing::{debug, error, warn};
 
@@ -349,7 +347,7 @@ fn log_awaiting_leader(names: &Summary) {
              disk, or run kafka-leader-election.sh --election-type unclean, which loses the records that only this broker \
              had. If all replicas are lost, set unclean.leader.election.enable=true on the topics.",
             counted(count, "partition"),
-            if count == 1 { "has" } else { "have" }
+            by_count(count, "has", "have")
         );
     }
 }

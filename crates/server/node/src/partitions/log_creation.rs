@@ -32,10 +32,7 @@ use ottla_metadata::{
 };
 use ottla_replication::LeaderUpdate;
 use ottla_storage::{ReplicaState, directory::PartitionDirectory};
-use ottla_types::{
-    BrokerId, Now, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, Uuid,
-    text::{Escaped, counted},
-};
+use ottla_types::{BrokerId, Now, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, Uuid, text::{Escaped, counted, by_count}};
 use parking_lot::Mutex;
 use tracing::{error, warn};
 
@@ -432,11 +429,7 @@ impl HostedPartitions {
                 "{} had the only replica in a log directory that is gone, or its files were removed ({without_copy}). The \
                  loss was confirmed, so {} empty.",
                 counted(count, "partition"),
-                if count == 1 {
-                    "it starts"
-                } else {
-                    "they start"
-                }
+                by_count(count, "it starts", "they start")
             );
         }
     }

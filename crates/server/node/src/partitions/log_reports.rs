@@ -8,7 +8,7 @@ use ottla_metadata::{
 };
 use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_storage::directory::inventory::ReplicaId;
-use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, text::counted};
+use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, text::{counted, by_count}};
 use parking_lot::Mutex;
 use tracing::{debug, warn};
 
@@ -156,7 +156,7 @@ impl HostedPartitions {
                  may have more. Start the other replicas' brokers. If they are lost, run 'ottla leader-election \
                  --election-type unclean'.",
                 counted(count, "partition"),
-                if count == 1 { "has" } else { "have" }
+                by_count(count, "has", "have")
             );
         }
         state.awaited_until = now + PATIENCE;

@@ -2,7 +2,7 @@
 
 use std::{fmt, ops::Range};
 
-use ottla_types::text::{Escaped, counted, joined};
+use ottla_types::text::{Escaped, counted, joined, size};
 
 use super::{Plan, Summary, plan::TopicPlan};
 use crate::utc;
@@ -25,18 +25,6 @@ pub(super) fn backup_option(name: impl fmt::Display) -> String {
 
 pub(super) fn length<T>(items: &[T], noun: &str) -> String {
     counted(items.len(), noun)
-}
-
-/// A size, in the form that the progress has too.
-fn size(bytes: u64) -> String {
-    let units = [(40, "TiB"), (30, "GiB"), (20, "MiB"), (10, "KiB")];
-    match units.into_iter().find(|(shift, _)| bytes >> shift > 0) {
-        Some((shift, name)) => {
-            let hundredths = (u128::from(bytes) * 100 + (1 << (shift - 1))) >> shift;
-            format!("{}.{:02} {name}", hundredths / 100, hundredths % 100)
-        }
-        None => format!("{bytes} B"),
-    }
 }
 
 impl Plan {

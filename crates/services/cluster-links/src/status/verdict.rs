@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ottla_types::text::counted;
+use ottla_types::text::{counted, duration};
 use serde::Serialize;
 
 use super::{FRESH_MS, LinkStatus, State, TopicStatus};
@@ -15,16 +15,6 @@ pub struct Verdict {
     pub is_ready: bool,
     /// A few sentences, of which the first is the answer.
     pub text: String,
-}
-
-/// A time in milliseconds as a rounded-down text, such as `4 s` or `12 min`.
-#[must_use]
-pub fn age_text(millis: u64) -> String {
-    match millis / 1000 {
-        seconds @ ..120 => format!("{seconds} s"),
-        seconds @ 120..7200 => format!("{} min", seconds / 60),
-        seconds => format!("{} h", seconds / 3600),
-    }
 }
 
 impl LinkStatus {
@@ -43,7 +33,7 @@ impl LinkStatus {
             _ if self.groups.is_empty() => "No group has copied offsets.".to_owned(),
             Some(age) => format!(
                 "The offsets of {count} are up to {} old.",
-                age_text(age.saturating_add(1000))
+                duration(age.saturating_add(1000))
             ),
             None => format!("The offsets of {count} are of unknown age."),
         }
@@ -54,7 +44,7 @@ impl LinkStatus {
         match self.listed_age_ms {
             Some(age) => format!(
                 "Any topics and partitions that the source has added in the last {} may have no copy.",
-                age_text(age.saturating_add(1000))
+                duration(age.saturating_add(1000))
             ),
             None => "It is unknown whether the source has further topics or partitions.".to_owned(),
         }
@@ -164,7 +154,7 @@ impl LinkStatus {
             } else {
                 ""
             },
-            age_text(age.saturating_add(1000))
+            duration(age.saturating_add(1000))
         )
     }
 }

@@ -14,7 +14,7 @@ use ottla_client::{
     relay::{BatchFetcher, PartitionReader, writer::retry_if},
 };
 use ottla_records::{AnyBatch, BatchError, RecordView};
-use ottla_types::{Saturate, text::counted};
+use ottla_types::{Saturate, text::{counted, by_count}};
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::{Switch, Tool, losses};
@@ -451,11 +451,7 @@ impl Tool<'_> {
             _ => Err(Failure::new(format!(
                 "{failed} of {} {} not compared.",
                 counted(topics.len(), "topic"),
-                if failed == 1 {
-                    "differs, or was"
-                } else {
-                    "differ, or were"
-                }
+                by_count(failed, "differs, or was", "differ, or were")
             ))),
         }
     }
@@ -605,12 +601,12 @@ impl Tool<'_> {
 /// The report about a topic without differences.
 fn equality(equal: u64, unread: i64, is_stopped: bool) -> String {
     let part = if is_stopped { " before the switch" } else { "" };
-    let verb = if equal == 1 { "is" } else { "are" };
+    let verb = by_count(equal, "is", "are");
     let text = format!("{}{part} {verb} equal.", counted(equal, "record"));
     if unread == 0 {
         return text;
     }
-    let verb = if unread == 1 { "was" } else { "were" };
+    let verb = by_count(unread, "was", "were");
     format!(
         "{text} The source has {} outside the copy, which {verb} not compared.",
         counted(unread, "offset")

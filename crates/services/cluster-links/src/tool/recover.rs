@@ -3,7 +3,7 @@
 mod accept;
 
 use ottla_client::ClusterMetadata;
-use ottla_types::{cluster_mirror::MirrorState, text::counted};
+use ottla_types::{cluster_mirror::MirrorState, text::{counted, by_count}};
 
 use super::{
     Switch, Tool, refuse,
@@ -144,7 +144,7 @@ impl Tool<'_> {
         self.say(format_args!(
             "{} {} copied anew.",
             counted(names.len(), "topic"),
-            if names.len() == 1 { "is" } else { "are" }
+            by_count(names.len(), "is", "are")
         ));
         Ok(())
     }

@@ -6,11 +6,7 @@ mod transactions;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::{AlterConfig, OffsetSpec};
-use ottla_types::{
-    Saturate,
-    cluster_mirror::{FAILOVER, LINK, MirrorState, STATE},
-    text::counted,
-};
+use ottla_types::{Saturate, cluster_mirror::{FAILOVER, LINK, MirrorState, STATE}, text::{counted, by_count}};
 
 pub use self::report::Stopped;
 use self::transactions::Evidence;
@@ -220,7 +216,7 @@ impl Tool<'_> {
             if !partition.open_transactions.is_empty() {
                 self.say(format_args!(
                     "{name}-{index}: aborts the open {} {}. The source, and other partitions, may have the records as committed.",
-                    if partition.open_transactions.len() == 1 { "transaction from offset" } else { "transactions from offsets" },
+                    by_count(partition.open_transactions.len(), "transaction from offset", "transactions from offsets"),
                     listed(&partition.open_transactions)
                 ));
             }

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, sync::LazyLock};
 
 use referencing::uri;
+use percent_encoding::percent_decode_str;
 
 use super::{excerpt, tree::Json};
 use crate::{SchemaError, limits};
@@ -275,18 +276,7 @@ fn join(base: &str, path: &str) -> Result<String, SchemaError> {
 }
 
 fn percent_decode(text: &str) -> String {
-    let mut pieces = text.split('%');
-    let mut bytes = Vec::from(pieces.next().unwrap_or(""));
-    for piece in pieces {
-        let escape = piece.split_at_checked(2).and_then(|(digits, rest)| {
-            let byte = u8::from_str_radix(digits, 16).ok()?;
-            (!digits.starts_with('+')).then_some((byte, rest))
-        });
-        let (byte, rest) = escape.unwrap_or((b'%', piece));
-        bytes.push(byte);
-        bytes.extend(rest.bytes());
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
+    percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
 
 fn meta_path(uri: &str) -> Option<&str> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
+use data_encoding::HEXLOWER;
 
 use super::binary::{Raw, Reader};
 use crate::{
@@ -78,12 +79,6 @@ fn guess(bytes: &[u8], depth: usize, values: &mut usize) -> Value {
     match (message(&mut Reader(bytes), None, depth + 1, values), text) {
         (Ok(nested), _) => nested,
         (Err(_), Some(text)) => text.into(),
-        (Err(_), None) => hexadecimal(bytes).into(),
+        (Err(_), None) => format!("0x{}", HEXLOWER.encode(bytes)).into(),
     }
-}
-
-fn hexadecimal(bytes: &[u8]) -> String {
-    let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
-    let digits = digits.filter_map(|digit| char::from_digit(digit.into(), 16));
-    "0x".chars().chain(digits).collect()
 }

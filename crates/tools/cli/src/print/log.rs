@@ -8,7 +8,8 @@ use std::{
 };
 
 use ottla_client::{Notice, Notices};
-use ottla_types::{Saturate, text::date_time};
+use ottla_types::Saturate;
+use jiff::Timestamp;
 
 use crate::{
     io::{Sink, printable},
@@ -111,29 +112,13 @@ pub(crate) fn now_ms() -> i64 {
 
 /// A time as log lines show it, in UTC.
 fn timestamp(epoch_ms: i64) -> String {
-    let time = date_time(epoch_ms, ' ').unwrap_or_default();
-    format!("{time},{:03}", epoch_ms % 1000)
+    let time = Timestamp::from_millisecond(epoch_ms).unwrap_or_default();
+    time.strftime("%F %T,%3f").to_string()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn utc_times_equal_those_of_jiff() {
-        use jiff::Timestamp;
-        use ottla_types::text;
-
-        let [min, max] = [Timestamp::MIN, Timestamp::MAX].map(|it| it.as_millisecond());
-        let edges = [i64::MIN, min - 1, -1, 0, 10_000, max, max + 1, i64::MAX];
-        for ms in (min..max).step_by(31_000_000_007).chain(edges) {
-            let expected = match Timestamp::from_millisecond(ms) {
-                Ok(time) => [time.to_string(), format!("{time:.3}")],
-                Err(_) => [ms.to_string(), ms.to_string()],
-            };
-            assert_eq!([text::utc(ms), text::utc_millis(ms)], expected);
-        }
-    }
 
     #[test]
     fn times_print_as_log4j_does() {

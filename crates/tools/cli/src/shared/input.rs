@@ -3,6 +3,7 @@
 use std::{fs::File, io::Read};
 
 use crate::java::exception::Exception;
+use super::transcoder::Transcoder;
 
 /// The largest input file. A reassignment of a million partitions is about 100 MB.
 const MAX_BYTES: u64 = 256 << 20;
@@ -24,7 +25,18 @@ pub(crate) fn read_all(stream: impl Read, path: &str) -> Result<String, Exceptio
         let message = format!("{path} is larger than the limit of {limit} MiB");
         return Err(Exception::illegal_argument(message));
     }
-    decode(&bytes).map_err(|line| malformed(path, line, "the text is neither UTF-8 nor UTF-16"))
+    let mut decoded = Vec::new();
+    (Transcoder::new(&*bytes).read_to_end(&mut decoded))
+        .map_err(|error| Exception::of_file(path, &error))?;
+    let unix = |text: &str| text.replace("\r\n", "\n").replace('\r', "\n");
+    let valid = decoded.utf8_chunks().next().map_or("", |it| it.valid());
+    let text = valid.split('\0').next().unwrap_or_default();
+    if text.len() < decoded.len() {
+        let line = unix(text).matches('\n').count() + 1;
+        let reason = "the text is neither UTF-8 nor UTF-16 with a byte order mark";
+        return Err(malformed(path, line, reason));
+    }
+    Ok(unix(text))
 }
 
 /// The error for a mistake in `line` of the file at `path`. The first line is 1.
@@ -32,37 +44,13 @@ pub(crate) fn malformed(path: &str, line: usize, reason: impl std::fmt::Display)
     Exception::illegal_argument(format!("{path}, line {line}: {reason}"))
 }
 
-/// The error is the number of the first line that cannot be decoded.
-fn decode(bytes: &[u8]) -> Result<String, usize> {
-    let text = match bytes {
-        [0xFF, 0xFE, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xFE, 0xFF, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        [0xEF, 0xBB, 0xBF, rest @ ..] | rest => match rest.utf8_chunks().next() {
-            Some(chunk) if !chunk.invalid().is_empty() => Err(chunk.valid().to_owned()),
-            chunk => Ok(chunk.map_or("", |chunk| chunk.valid()).to_owned()),
-        },
-    };
-    let unix = |text: String| text.replace("\r\n", "\n").replace('\r', "\n");
-    text.map(unix)
-        .map_err(|valid| unix(valid).matches('\n').count() + 1)
-}
-
-/// The error is the text before the first invalid unit.
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String> {
-    let (pairs, odd) = bytes.as_chunks();
-    let mut text = String::new();
-    for character in char::decode_utf16(pairs.iter().copied().map(unit)) {
-        match character {
-            Ok(character) => text.push(character),
-            Err(_) => return Err(text),
-        }
-    }
-    if odd.is_empty() { Ok(text) } else { Err(text) }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn decode(bytes: &[u8]) -> Result<String, String> {
+        read_all(bytes, "file").map_err(|error| error.to_string())
+    }
 
     #[test]
     fn byte_order_marks_and_line_ends_are_normalized() {
@@ -78,7 +66,12 @@ mod tests {
 
     #[test]
     fn invalid_text_is_reported_with_its_line() {
-        assert_eq!(decode(b"a\r\nb\n\xe4\n"), Err(3));
-        assert_eq!(decode(b"\xff\xfea\0\n\0b"), Err(2));
+        for (bytes, line) in [
+            (&b"a\r\nb\n\xe4\n"[..], "line 3:"),
+            (b"\xff\xfea\0\n\0b", "line 2:"),
+            (b"a\0b\0", "line 1:"),
+        ] {
+            assert!(decode(bytes).unwrap_err().contains(line), "{bytes:?}");
+        }
     }
 }

@@ -5,9 +5,8 @@ mod fit;
 use std::{cmp::Reverse, collections::BTreeMap, ffi::OsString, time::Duration};
 
 use clap::{CommandFactory as _, Parser, ValueEnum};
-use indicatif::{HumanBytes, HumanDuration};
 use ottla_operations::clients::{Client, Connection, Filter, Flow, Listing, Version};
-use ottla_types::text::{Escaped, abridged, joined};
+use ottla_types::text::{Escaped, abridged, joined, size, duration};
 use ratatui::crossterm::terminal;
 use serde_json::{Value, json};
 
@@ -177,12 +176,8 @@ fn sort(clients: &mut [Client], order: Order) {
 fn byte_rate(bytes: u64) -> String {
     match bytes {
         0 => String::new(),
-        _ => format!("{}/s", HumanBytes(bytes)),
+        _ => format!("{}/s", size(bytes)),
     }
-}
-
-fn length(milliseconds: u64) -> String {
-    HumanDuration(Duration::from_millis(milliseconds)).to_string()
 }
 
 fn print_list(out: &Sink, clients: &[Client]) {
@@ -254,7 +249,7 @@ fn print_details(out: &Sink, client: &Client) {
                 it.0.clone(),
                 verb.to_owned(),
                 byte_rate(it.1.bytes),
-                length(it.1.idle_ms),
+                duration(it.1.idle_ms),
             ]
         };
         flows.iter().map(row)
@@ -270,8 +265,8 @@ fn print_details(out: &Sink, client: &Client) {
         [
             broker.to_string(),
             it.port.to_string(),
-            length(it.age_ms),
-            length(it.idle_ms),
+            duration(it.age_ms),
+            duration(it.idle_ms),
             version(it.produce_version),
             version(it.fetch_version),
         ]

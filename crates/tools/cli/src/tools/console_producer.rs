@@ -14,7 +14,6 @@ mod retention;
 mod schema;
 mod sending;
 mod settings;
-mod utf16;
 
 use std::{cell::Cell, convert::Infallible, ffi::OsString};
 
@@ -28,20 +27,7 @@ use retention::Retention;
 use sending::Sending;
 use settings::{Input, Settings};
 
-use crate::{
-    args::{
-        options::{ParseError, Parsed},
-        syntax::Syntax,
-    },
-    io::{Io, lossy},
-    java::exception::Exception,
-    print::report,
-    properties::{given, keys::Owner},
-    shared::{
-        runtime::{self, Signals},
-        waiting,
-    },
-};
+use crate::{args::{options::{ParseError, Parsed}, syntax::Syntax}, io::{Io, lossy}, java::exception::Exception, print::report, properties::{given, keys::Owner}, shared::{runtime::{self, Signals}, waiting, transcoder::Transcoder}};
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 
@@ -140,7 +126,7 @@ fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: 
             lacks_topic: Cell::new(lacks_topic),
         };
         let input = match sending.checks_encoding() && !io.interactive {
-            true => Box::new(utf16::Transcoder::new(input)),
+            true => Box::new(Transcoder::new(input)),
             false => input,
         };
         let is_hopeless: IsHopeless = match settings.input {

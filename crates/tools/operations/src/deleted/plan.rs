@@ -10,11 +10,7 @@ use ottla_protocol::{
     deleted_topics::{Action, PartitionPlan, Undelete},
     saved_offsets::SavedGroup,
 };
-use ottla_types::{
-    PartitionIndex, TopicId,
-    system_topics::{OFFSETS_TOPIC, TRANSACTION_TOPIC},
-    text::{Escaped, counted, joined, plural},
-};
+use ottla_types::{PartitionIndex, TopicId, system_topics::{OFFSETS_TOPIC, TRANSACTION_TOPIC}, text::{Escaped, counted, joined, plural, by_count}};
 
 use super::{
     DeletedTopic, Listing, Result, Selector, brokers, groups::SavedGroups, listing::not_kept,
@@ -153,7 +149,7 @@ impl Plan {
                 "{} {} no complete copy on a running broker, and may lose records for good. The in-sync replicas were on \
                  broker{} {}; start those that are down first.",
                 counted(count, "partition"),
-                if count == 1 { "has" } else { "have" },
+                by_count(count, "has", "have"),
                 plural(brokers.len()),
                 joined(brokers)
             )

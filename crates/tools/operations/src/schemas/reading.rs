@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use ottla_protocol::{RecordError, group::GroupKey, share::ShareKey, transaction::TransactionKey};
 use ottla_schemas::wire::Guid;
 use serde_json::Value;
+use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 
 use super::{DecodeError, Part};
 
@@ -103,12 +104,7 @@ impl Reading {
                 .into(),
             Self::Uuid => Self::Hex.encode(&Guid::parse(text)?.to_string().replace('-', ""))?,
             Self::Hex => {
-                let digit = |byte: u8| u8::try_from(char::from(byte).to_digit(16)?).ok();
-                let (pairs, []) = text.as_bytes().as_chunks() else {
-                    return None;
-                };
-                let byte = |[high, low]: &[u8; 2]| Some(digit(*high)? << 4 | digit(*low)?);
-                pairs.iter().map(byte).collect::<Option<_>>()?
+ HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok()?
             }
             _ => return None,
         })
@@ -117,7 +113,7 @@ impl Reading {
     /// The text of `bytes`, for the readings that need nothing else.
     pub(super) fn plain(self, bytes: &[u8]) -> Option<Result<String, DecodeError>> {
         Some(match self {
-            Self::Hex => Ok(hex(bytes)),
+            Self::Hex => Ok(HEXLOWER.encode(bytes)),
             Self::Short => self
                 .sized(bytes)
                 .map(|it| i16::from_be_bytes(it).to_string()),
@@ -147,13 +143,6 @@ impl Reading {
             DecodeError::data(format!("The format {name} needs {N} bytes, not {len}."))
         })
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(bytes.len() * 2);
-    // Writing to a string cannot fail.
-    (bytes.iter()).for_each(|byte| write!(text, "{byte:02x}").unwrap_or_default());
-    text
 }
 
 /// A JSON number, or a string for a value that JSON lacks.

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use ottla_types::{ErrorCode, Saturate};
+use ottla_types::{ErrorCode, Saturate, text::{counted, duration}};
 use tokio::time::Instant;
 
 use super::{
@@ -11,18 +11,7 @@ use super::{
     gate,
     state::{self, Due, Standing, State, has_passed},
 };
-use crate::{
-    Admin,
-    admin::{
-        balance::{
-            BalanceError, Goal, Plan, Run, drained::mark_of, journal, journal::Owner,
-            planner::Obstacles,
-        },
-        health::Monitor,
-        why::text::{counted, listed, named, roughly},
-    },
-    clock,
-};
+use crate::{Admin, admin::{balance::{BalanceError, Goal, Plan, Run, drained::mark_of, journal::{self, Owner}, planner::Obstacles}, health::Monitor, why::text::{listed, named}}, clock};
 
 /// The time by which each broker lets the one with the next lower id go first, when none acts.
 const CLAIM_STAGGER: Duration = Duration::from_secs(2);
@@ -338,7 +327,7 @@ impl Balancer {
         }
         let since = *turn.state.skewed_since.get_or_insert(now);
         (!has_passed(since, now, delay)).then(|| {
-            let (percent, delay) = (settings.skew_percent, roughly(delay.as_secs_f64()));
+            let (percent, delay) = (settings.skew_percent, duration(delay));
             format!("A broker is skewed by more than {percent}%. A balance starts when that has lasted for {delay}.")
         })
     }

@@ -4,28 +4,14 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use ottla_types::{ErrorCode, Saturate, TopicPartition};
+use ottla_types::{ErrorCode, Saturate, TopicPartition, text::{size, counted}};
 use tokio::time::{Instant, sleep};
 
 use super::{
     Host, Mode, View, gate,
     state::{self, State},
 };
-use crate::{
-    Admin,
-    admin::{
-        balance::{
-            BalanceError, Damage, Event, Goal, Plan, Run,
-            drained::mark_of,
-            journal::{self, Rate},
-            run::waves,
-            wave::Reporter,
-        },
-        health::{Health, Monitor},
-        why::text::{counted, listed, size},
-    },
-    clock,
-};
+use crate::{Admin, admin::{balance::{BalanceError, Damage, Event, Goal, Plan, Run, drained::mark_of, journal::{self, Rate}, run::waves, wave::Reporter}, health::{Health, Monitor}, why::text::listed}, clock};
 
 /// The time between two looks at the settings and the state during a run.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -178,7 +164,7 @@ impl<H: Host> Turn<'_, H> {
         if self.admin.unfinished_run().await?.is_some() || self.view_as_owner().is_none() {
             return Ok(false);
         }
-        let bytes = size(plan.bytes_to_copy().saturate());
+        let bytes = size(plan.bytes_to_copy());
         let work = format!(
             "{} ({bytes}) {purpose}",
             counted(plan.moves.len(), "partition")
@@ -361,7 +347,7 @@ fn log_events(host: &impl Host) -> impl FnMut(Event) {
         let warning = match event {
             Event::Progress(it) if logged_at.elapsed() >= PROGRESS_INTERVAL => {
                 logged_at = Instant::now();
-                let [done, all] = [it.bytes_done, it.bytes].map(|bytes| size(bytes.saturate()));
+                let [done, all] = [it.bytes_done, it.bytes].map(size);
                 let moves = format!("{} of {}", it.moves_done, counted(it.moves, "partition"));
                 return host.info(&format!(
                     "Automatic balancing: Moved {moves}, {done} of {all}."

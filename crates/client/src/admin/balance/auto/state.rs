@@ -19,16 +19,10 @@ use std::{
     time::Duration,
 };
 
-use ottla_types::{Saturate, extensions::subscriptions};
+use ottla_types::{Saturate, extensions::subscriptions, text::duration};
 
 use super::{Mode, View};
-use crate::admin::{
-    balance::{
-        BalanceError,
-        journal::{Owner, parse},
-    },
-    why::text::{capitalized, named, roughly},
-};
+use crate::admin::{balance::{BalanceError, journal::{Owner, parse}}, why::text::{capitalized, named}};
 
 /// Name of the subscription.
 pub(super) const NAME: &str = subscriptions::AUTOMATIC_BALANCE;
@@ -176,7 +170,7 @@ impl State {
                 all.filter_map(|(id, it)| Some((*id, since(*it)?))).unzip();
             Some((times.into_iter().max()?, ids))
         };
-        let time = |delay: Duration| roughly(delay.as_secs_f64());
+        let time = |delay: Duration| duration(delay);
         if let Some((since, gone)) = select(|it| {
             if let Standing::Gone(at) = it {
                 Some(at)

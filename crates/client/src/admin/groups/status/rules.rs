@@ -2,21 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_types::{TopicPartition, system_topics::PROBE_TOPIC};
+use ottla_types::{TopicPartition, system_topics::PROBE_TOPIC, text::{counted, duration}};
 
 use super::{
     GroupStatus, GroupVerdict,
     facts::{Arrivals, Commits, Deleted, LogFacts, Moves, Unread},
     waiting::{Waiting, deleted, subscribed_topics, waiting},
 };
-use crate::{
-    ClientError,
-    admin::{
-        groups::{GroupLag, GroupState, PartitionLag},
-        partitions::PartitionResults,
-        why::text::{counted, roughly},
-    },
-};
+use crate::{ClientError, admin::{groups::{GroupLag, GroupState, PartitionLag}, partitions::PartitionResults}};
 
 /// The time that a working consumer may need to commit a record, or to restart.
 const MINUTE: i64 = 60_000;
@@ -85,7 +78,7 @@ impl State {
     }
 
     fn reason(&self, id: &TopicPartition) -> String {
-        let time = |ms: &i64| roughly(*ms as f64 / 1000.0);
+        let time = |ms: &i64| duration(ms);
         match self {
             Self::CaughtUp => "No record is waiting.".into(),
             Self::MovedOn => format!(

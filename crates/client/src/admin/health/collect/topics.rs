@@ -11,25 +11,14 @@ use ottla_protocol::messages::{
     MetadataRequest, MetadataResponse, describe_configs_request::DescribeConfigsResource,
     metadata_request::MetadataRequestTopic,
 };
-use ottla_types::{ErrorCode, TopicPartition, extensions::topic_settings};
+use ottla_types::{ErrorCode, TopicPartition, extensions::topic_settings, text::counted};
 use tokio::time::Instant;
 
 use super::{
     Monitor, REFRESH_INTERVAL,
     pool::{Address, overdue},
 };
-use crate::{
-    ClientError, ConfigResource, PartitionMetadata,
-    admin::{
-        health::{
-            PartitionState,
-            observations::{Observations, Partition, Topology},
-        },
-        partitions::{OngoingReassignment, reassignments},
-        why::text::counted,
-    },
-    coordinator::millis,
-};
+use crate::{ClientError, ConfigResource, PartitionMetadata, admin::{health::{PartitionState, observations::{Observations, Partition, Topology}}, partitions::{OngoingReassignment, reassignments}}, coordinator::millis};
 
 /// The most topics in one request for settings.
 const TOPICS_PER_REQUEST: usize = 1000;

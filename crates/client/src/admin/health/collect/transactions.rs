@@ -3,22 +3,14 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use futures_util::future::join_all;
-use ottla_types::{ErrorCode, TopicPartition};
+use ottla_types::{ErrorCode, TopicPartition, text::counted};
 use tokio::time::{Instant, timeout_at};
 
 use super::{
     Monitor, REFRESH_INTERVAL,
     pool::{address_of, overdue},
 };
-use crate::{
-    Admin, ClientError,
-    admin::{
-        health::observations::{Observations, Transactions},
-        transactions::{HangingSearch, HangingTransaction, producers::producers},
-        why::text::counted,
-    },
-    clock,
-};
+use crate::{Admin, ClientError, admin::{health::observations::{Observations, Transactions}, transactions::{HangingSearch, HangingTransaction, producers::producers}}, clock};
 
 /// The time after which a search that found something is repeated, so that an abort shows soon.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);

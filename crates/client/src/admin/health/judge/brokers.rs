@@ -1,18 +1,9 @@
 //! The verdict on the brokers.
 
-use ottla_types::text::Escaped;
+use ottla_types::text::{Escaped, counted};
 
 use super::{BrokerStates, Report, reason};
-use crate::admin::{
-    health::{
-        BrokerState, Status,
-        observations::{Observations, Progress},
-    },
-    why::{
-        Cause, Finding,
-        text::{capitalized, counted, named},
-    },
-};
+use crate::admin::{health::{BrokerState, Status, observations::{Observations, Progress}}, why::{Cause, Finding, text::{capitalized, named}}};
 
 pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
     let with = |state| {

@@ -2,23 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use ottla_types::text::Quoted;
+use ottla_types::text::{Quoted, size, counted};
 
 use super::{BrokerStates, Report, scrub};
-use crate::{
-    ClientError,
-    admin::{
-        health::{
-            BrokerState, Status,
-            observations::{Observations, too_slow},
-        },
-        partitions::LogDir,
-        why::{
-            Cause, Finding,
-            text::{counted, listed, named, size},
-        },
-    },
-};
+use crate::{ClientError, admin::{health::{BrokerState, Status, observations::{Observations, too_slow}}, partitions::LogDir, why::{Cause, Finding, text::{listed, named}}}};
 
 /// The free space below which a volume counts as full: about one fetch response. On a small volume it is a 32nd of its size.
 const FULL: i64 = 10 << 20;

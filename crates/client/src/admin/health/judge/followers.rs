@@ -2,23 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_types::text::counted;
+
 use super::{
     BrokerStates, Report,
     partitions::{names, they_are},
 };
-use crate::{
-    ClientError,
-    admin::{
-        health::{
-            BrokerState, Status,
-            observations::{Observations, Partition, Progress},
-        },
-        why::{
-            Cause, Finding,
-            text::{counted, named},
-        },
-    },
-};
+use crate::{ClientError, admin::{health::{BrokerState, Status, observations::{Observations, Partition, Progress}}, why::{Cause, Finding, text::named}}};
 
 /// `lacking` has the under-replicated partitions.
 pub(super) fn check(

@@ -1,15 +1,9 @@
 //! The verdict on the committed offsets of groups.
 
-use ottla_types::text::Quoted;
+use ottla_types::text::{Quoted, counted, by_count};
 
 use super::Report;
-use crate::admin::{
-    health::{Status, observations::Groups},
-    why::{
-        Cause, Finding,
-        text::{counted, listed},
-    },
-};
+use crate::admin::{health::{Status, observations::Groups}, why::{Cause, Finding, text::listed}};
 
 pub(super) fn check(report: &mut Report, groups: &Groups) {
     if let Some(error) = &groups.omission {
@@ -19,7 +13,7 @@ pub(super) fn check(report: &mut Report, groups: &Groups) {
         return;
     };
     let count = groups.beyond_end.len();
-    let verb = if count == 1 { "lies" } else { "lie" };
+    let verb = by_count(count, "lies", "lie");
     let brief = format!(
         "{} {verb} beyond the log end",
         counted(count, "group offset")
@@ -55,7 +49,7 @@ pub(super) fn note(groups: &Groups) -> Option<String> {
         .troubled
         .iter()
         .map(|(id, status)| format!("{} ({status})", Quoted(id)));
-    let verb = if count == 1 { "needs" } else { "need" };
+    let verb = by_count(count, "needs", "need");
     (count > 0).then(|| {
         format!(
             "{} {verb} attention: {}. Run `ottla why lag GROUP`.",

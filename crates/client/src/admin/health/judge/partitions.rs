@@ -2,19 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use ottla_types::system_topics::{PROBE_TOPIC, is_kafka_internal};
+use ottla_types::{system_topics::{PROBE_TOPIC, is_kafka_internal}, text::{counted, by_count}};
 
 use super::{BrokerStates, Report, disks::is_full, followers};
-use crate::admin::{
-    health::{
-        PartitionCounts, PartitionState, Status,
-        observations::{Observations, Partition, QuorumView},
-    },
-    why::{
-        Cause, Finding,
-        text::{counted, enumerated, listed, named},
-    },
-};
+use crate::admin::{health::{PartitionCounts, PartitionState, Status, observations::{Observations, Partition, QuorumView}}, why::{Cause, Finding, text::{enumerated, listed, named}}};
 
 pub(super) fn counts(seen: &Observations) -> Option<PartitionCounts> {
     let mut counts = PartitionCounts::default();
@@ -130,7 +121,7 @@ fn check_single_replicas(report: &mut Report, seen: &Observations, states: &Brok
     if topics.is_empty() || states.len() < 2 {
         return;
     }
-    let verb = if topics.len() == 1 { "has" } else { "have" };
+    let verb = by_count(topics.len(), "has", "have");
     let brief = format!("{} {verb} only one replica", counted(topics.len(), "topic"));
     let text = format!(
         "{brief}, so one failed disk loses records: {}. To add replicas, run `ottla balance --topics NAME \
@@ -152,7 +143,7 @@ pub(super) fn names(partitions: &[&Partition]) -> String {
 
 /// `1 partition is` or `2 partitions are`.
 pub(super) fn they_are(partitions: &[&Partition]) -> String {
-    let verb = if partitions.len() == 1 { "is" } else { "are" };
+    let verb = by_count(partitions.len(), "is", "are");
     format!("{} {verb}", counted(partitions.len(), "partition"))
 }
 

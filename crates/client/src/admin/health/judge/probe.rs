@@ -1,21 +1,9 @@
 //! The verdict on the steps of a probe.
 
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, text::counted};
 
 use super::{Report, reason};
-use crate::{
-    ClientError,
-    admin::{
-        health::{
-            Status,
-            probe::{Outcome, Step},
-        },
-        why::{
-            Cause, Finding,
-            text::{capitalized, counted, named},
-        },
-    },
-};
+use crate::{ClientError, admin::{health::{Status, probe::{Outcome, Step}}, why::{Cause, Finding, text::{capitalized, named}}}};
 
 pub(super) fn check(outcomes: &[Outcome]) -> Report {
     let mut report = Report::default();

@@ -2,20 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use ottla_types::text::Escaped;
+use ottla_types::text::{Escaped, counted, duration};
 
 use super::Report;
-use crate::admin::{
-    cluster::{Quorum, QuorumReplica},
-    health::{
-        Status, Voters,
-        observations::{Observations, Progress, QuorumView, majority},
-    },
-    why::{
-        Cause, Finding,
-        text::{counted, enumerated, named, roughly},
-    },
-};
+use crate::admin::{cluster::{Quorum, QuorumReplica}, health::{Status, Voters, observations::{Observations, Progress, QuorumView, majority}}, why::{Cause, Finding, text::{enumerated, named}}};
 
 const SHOW_VOTERS: &str = "metadata-quorum {connection} describe --replication";
 
@@ -133,7 +123,7 @@ fn silences(quorum: &Quorum, voters: &BTreeMap<i32, Progress>) -> String {
         let address = address.map(|it| format!(" at {}:{}", Escaped(&it.host), it.port));
         // A new leader knows nothing about the time before its election.
         let time = match quorum.leader.last_fetch_ms.zip(voter.last_fetch_ms) {
-            Some((now, last)) => format!("for {}", roughly(now.saturating_sub(last) as f64 / 1e3)),
+            Some((now, last)) => format!("for {}", duration(now.saturating_sub(last))),
             None => "since its election".to_owned(),
         };
         format!(

@@ -4,21 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use ottla_types::{
-    loss::cause,
-    system_topics::OFFSETS_TOPIC,
-    text::{Escaped, utc},
-};
+use ottla_types::{loss::cause, system_topics::OFFSETS_TOPIC, text::{Escaped, utc, counted, duration}};
 
 use super::Report;
-use crate::admin::{
-    health::{Status, observations::Observations},
-    scrub::{ScrubCounts, ScrubReport},
-    why::{
-        Cause, Finding,
-        text::{capitalized, counted, listed, named, roughly},
-    },
-};
+use crate::admin::{health::{Status, observations::Observations}, scrub::{ScrubCounts, ScrubReport}, why::{Cause, Finding, text::{capitalized, listed, named}}};
 
 const PROCEDURE: &str = "docs/operate/disks.md#damaged-records";
 
@@ -54,7 +43,7 @@ pub(super) fn check(report: &mut Report, seen: &Observations) {
 fn details(reports: &Reports<'_>, unchecked: Vec<i32>) -> Vec<String> {
     let mut clauses = Vec::new();
     if let Some(age) = reports.iter().filter_map(|(_, it)| it.scan_age).max() {
-        clauses.push(format!("scanned {} ago", roughly(age.as_secs_f64())));
+        clauses.push(format!("scanned {} ago", duration(age)));
     }
     if !reports.is_empty() {
         let repairs = reports.iter().map(|(_, it)| it.repairs);

@@ -5,16 +5,10 @@
 use std::time::Duration;
 
 use ottla_protocol::health_report::{HealthReport, Problem, Severity};
-use ottla_types::text::Escaped;
+use ottla_types::text::{Escaped, counted, duration};
 
 use super::Report;
-use crate::admin::{
-    health::{Status, observations::Observations},
-    why::{
-        Cause, Finding,
-        text::{capitalized, counted, named, roughly},
-    },
-};
+use crate::admin::{health::{Status, observations::Observations}, why::{Cause, Finding, text::{capitalized, named}}};
 
 /// The largest harmless difference between clocks. It exceeds the time that a broker can get for its answer.
 const MAX_SKEW: Duration = Duration::from_secs(600);
@@ -115,7 +109,7 @@ fn check_clocks(report: &mut Report, reports: &[&HealthReport], own_ms: i64) {
     let brief = format!(
         "the clocks of this client and {} differ by {}",
         named("broker", &ids),
-        roughly(largest.as_secs_f64())
+        duration(largest)
     );
     let text = format!(
         "{}. A broker whose clock is behind by message.timestamp.after.max.ms refuses writes with INVALID_TIMESTAMP, and one \

@@ -2,17 +2,10 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use ottla_types::{Saturate, text::Escaped};
+use ottla_types::{Saturate, text::{Escaped, size, counted, duration}};
 
 use super::{BrokerStates, Report};
-use crate::admin::{
-    health::{PartitionState, Status, observations::Observations},
-    tiering::{METADATA_TOPIC, PartitionReport, TieringReport},
-    why::{
-        Cause, Finding,
-        text::{capitalized, counted, listed, named, roughly, size},
-    },
-};
+use crate::admin::{health::{PartitionState, Status, observations::Observations}, tiering::{METADATA_TOPIC, PartitionReport, TieringReport}, why::{Cause, Finding, text::{capitalized, listed, named}}};
 
 /// The time for which calls may fail before it counts. Stores refuse single requests in normal operation.
 const FAILURE_LIMIT: Duration = Duration::from_secs(10);
@@ -48,7 +41,7 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
         report.detail = format!(
             "{} with {} in the bucket",
             counted(led.sum::<u64>(), "tiered partition"),
-            size(bytes.fold(0, u64::saturating_add).saturate())
+            size(bytes.fold(0, u64::saturating_add))
         );
         // Only leaders report their partitions.
         let tiered = seen.partitions().iter().filter(|it| it.is_tiered);
@@ -139,10 +132,6 @@ fn affected<'a, T: Ord>(
     Some((ids, values.into_iter().max()?))
 }
 
-fn time(duration: Duration) -> String {
-    roughly(duration.as_secs_f64())
-}
-
 /// A broker's text as a sentence on one line.
 fn sentence(text: &str) -> String {
     format!("{}.", Escaped(text.trim_end_matches('.')))
@@ -198,7 +187,7 @@ fn check_store<'a>(report: &mut Report, reports: &Reports<'a>) {
              keep all that is not uploaded. Check the store, the network and the credentials. The brokers retry by \
              themselves.",
             capitalized(&brief),
-            time(*since),
+            duration(*since),
             sentence(error)
         );
         let finding = Finding::new(Cause::StoreFailing, text).about(ids);
@@ -215,7 +204,7 @@ fn check_store<'a>(report: &mut Report, reports: &Reports<'a>) {
             "{}. A call has had no answer for {}. Uploads and reads of old records are delayed. Check the latency \
              and the request limits of the store, and the network.",
             capitalized(&brief),
-            time(wait)
+            duration(wait)
         );
         let finding = Finding::new(Cause::StoreSlow, text).about(ids);
         report.add(
@@ -278,7 +267,7 @@ fn check_uploads(report: &mut Report, seen: &Observations, reports: &Reports<'_>
     let mut text = format!("{}.", capitalized(&brief));
     if let Some(lag) = overdue.first().and_then(|it| it.upload_lag) {
         let names = listed(overdue.iter().take(5).map(|it| name(it)));
-        text += &format!(" Records have waited for up to {} in {names}.", time(lag));
+        text += &format!(" Records have waited for up to {} in {names}.", duration(lag));
     }
     text += " They are only on the brokers' disks, so a restore would lack them.";
     let mut damaged = ids
@@ -345,7 +334,7 @@ fn check_backup(report: &mut Report, reports: &Reports<'_>) {
         return;
     };
     let state = match backup.age {
-        Some(age) => format!("the last backup is {} old", time(age)),
+        Some(age) => format!("the last backup is {} old", duration(age)),
         None => "no backup is known yet".to_owned(),
     };
     report.detail += &format!("; {state}");

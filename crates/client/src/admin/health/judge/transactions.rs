@@ -2,14 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use ottla_types::text::{counted, duration, by_count};
+
 use super::Report;
-use crate::admin::{
-    health::{Status, observations::Observations},
-    why::{
-        Cause, Finding,
-        text::{counted, listed, roughly},
-    },
-};
+use crate::admin::{health::{Status, observations::Observations}, why::{Cause, Finding, text::listed}};
 
 pub(super) fn check(seen: &Observations) -> Report {
     let search = &seen.transactions;
@@ -30,7 +26,7 @@ pub(super) fn check(seen: &Observations) -> Report {
         return report;
     };
     let count = search.hanging.len();
-    let verb = if count == 1 { "hangs" } else { "hang" };
+    let verb = by_count(count, "hangs", "hang");
     report.detail = format!("{} {verb}", counted(count, "transaction"));
     let text = format!(
         "{} in {}, which blocks read_committed consumers and compaction. No coordinator lists the oldest: \
@@ -40,7 +36,7 @@ pub(super) fn check(seen: &Observations) -> Report {
             search.hanging.iter().map(|it| &it.partition)
         )),
         oldest.producer.producer_id,
-        roughly(oldest.idle.as_secs_f64())
+        duration(oldest.idle)
     );
     let start = oldest.producer.transaction_start_offset.unwrap_or(-1);
     let finding = Finding::new(Cause::HangingTransaction, text).step(

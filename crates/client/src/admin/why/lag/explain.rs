@@ -2,21 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_types::{
-    ErrorCode, TopicPartition,
-    text::{Escaped, Quoted},
-};
+use ottla_types::{ErrorCode, TopicPartition, text::{Escaped, Quoted, counted, duration}};
 
 use super::{Facts, progress::Progress};
-use crate::admin::{
-    groups::{GroupKind, GroupMember, GroupState, PartitionLag, Waiting},
-    quotas::{EntityType, Quotas},
-    transactions::ProducerState,
-    why::{
-        Cause, Diagnosis, Finding,
-        text::{counted, listed, roughly},
-    },
-};
+use crate::admin::{groups::{GroupKind, GroupMember, GroupState, PartitionLag, Waiting}, quotas::{EntityType, Quotas}, transactions::ProducerState, why::{Cause, Diagnosis, Finding, text::listed}};
 
 /// The seconds in which a working consumer is expected to commit. Kafka Streams commits every 30 by default.
 const LONG_WATCH: f64 = 35.0;
@@ -362,7 +351,7 @@ impl Facts {
         let text = format!(
             "The offset has not advanced for {} in {names}. Partition {} stands at offset {offset}, and belongs to {}. \
              That consumer {verdict}. Read its log.",
-            roughly(self.seconds()),
+            duration(self.seconds() * 1000.0),
             worst.id,
             who(worst)
         );
@@ -414,7 +403,7 @@ impl Facts {
             .as_ref()
             .is_some_and(|(it, _)| is_rebalancing(it.group.state));
         let since = match was {
-            true => format!(", as it was {} ago", roughly(self.seconds())),
+            true => format!(", as it was {} ago", duration(self.seconds() * 1000.0)),
             false => String::new(),
         };
         format!(
@@ -518,7 +507,7 @@ impl Facts {
         if cause == Cause::KeepingUp {
             let text = format!(
                 "{rates} It keeps up: the lag consists of records that arrived in the last {}.",
-                roughly(self.seconds())
+                duration(self.seconds() * 1000.0)
             );
             return Finding::new(cause, text);
         }
@@ -535,7 +524,7 @@ impl Facts {
             let watches = all
                 .iter()
                 .map(|it| it.progress.lag / (it.progress.consumed - it.progress.arrived));
-            let time = roughly(watches.fold(0.0, f64::max) * self.seconds());
+            let time = duration(watches.fold(0.0, f64::max) * self.seconds() * 1000.0);
             let text = format!("{rates} At this pace it catches up in about {time}.{remark}");
             return Finding::new(cause, text).step("Watch the lag", &describe, &[&group.id]);
         }

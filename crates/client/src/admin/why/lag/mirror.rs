@@ -1,11 +1,8 @@
 //! The diagnosis for the group of a mirror, which has no lag of its own.
 
-use ottla_types::text::Quoted;
+use ottla_types::text::{Quoted, counted};
 
-use crate::admin::{
-    groups::GroupLag,
-    why::{Cause, Diagnosis, Finding, text::counted},
-};
+use crate::admin::{groups::GroupLag, why::{Cause, Diagnosis, Finding}};
 
 pub(super) fn explain(lag: &GroupLag) -> Diagnosis {
     let (group, id) = (&lag.group, Quoted(&lag.group.id));

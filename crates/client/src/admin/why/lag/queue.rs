@@ -6,21 +6,9 @@ use ottla_protocol::{
     messages::ListOffsetsResponse,
     share_waits::{self, ShareWaits},
 };
-use ottla_types::{TopicPartition, text::Quoted};
+use ottla_types::{TopicPartition, text::{Quoted, counted}};
 
-use crate::{
-    Admin, ClientError, Connection, Isolation,
-    admin::{
-        OffsetQuery,
-        groups::{GroupKind, GroupLag},
-        offsets::{LIST_OFFSETS, request},
-        partitions::leaders::Answers,
-        why::{
-            diagnosis::{Cause, Diagnosis, Finding, Skipped},
-            text::counted,
-        },
-    },
-};
+use crate::{Admin, ClientError, Connection, Isolation, admin::{OffsetQuery, groups::{GroupKind, GroupLag}, offsets::{LIST_OFFSETS, request}, partitions::leaders::Answers, why::diagnosis::{Cause, Diagnosis, Finding, Skipped}}};
 
 /// The waiting records in each partition.
 pub(super) type Waits = Vec<(TopicPartition, ShareWaits)>;

@@ -2,19 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use ottla_types::TopicPartition;
+use ottla_types::{TopicPartition, text::{size, counted}};
 
 use super::{Directories, Facts};
-use crate::{
-    ConfigResource, PartitionMetadata,
-    admin::{
-        health::{Check, Health, Status},
-        why::{
-            Cause, Diagnosis, Finding,
-            text::{counted, listed, size},
-        },
-    },
-};
+use crate::{ConfigResource, PartitionMetadata, admin::{health::{Check, Health, Status}, why::{Cause, Diagnosis, Finding, text::listed}}};
 
 /// The findings of a health check that say nothing about replication, or that the followers' progress replaces.
 const LEFT_OUT: [Cause; 16] = [

@@ -22,7 +22,7 @@ use ottla_storage::{
     fs::FileSystem,
     journal::{Journal, JournalConfig},
 };
-use ottla_types::{BrokerEpoch, Saturate, TopicPartition, WallMs, text::counted};
+use ottla_types::{BrokerEpoch, Saturate, TopicPartition, WallMs, text::{counted, by_count}};
 use parking_lot::Mutex;
 use tracing::warn;
 
@@ -92,7 +92,7 @@ impl Directory {
                  unclean. Replicas that are in no other log directory cannot lead until they are copied from their \
                  leaders.",
                 counted(count, "partition"),
-                if count == 1 { "was" } else { "were" },
+                by_count(count, "was", "were"),
                 handle.path().display()
             );
         }

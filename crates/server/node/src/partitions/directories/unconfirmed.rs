@@ -15,7 +15,7 @@ use ottla_storage::directory::{
     DirectoryError as StorageDirectoryError,
     inventory::{UNCONFIRMED, is_unconfirmed, mark_unconfirmed},
 };
-use ottla_types::{Uuid, text::counted};
+use ottla_types::{Uuid, text::{counted, by_count}};
 use tracing::{error, warn};
 
 use super::{
@@ -171,7 +171,7 @@ fn log_losses(
              unclean' for these partitions only. If all replicas are lost, set unclean.leader.election.enable=true on the \
              topics, then {remedy}.",
             counted(count, "partition"),
-            if count == 1 { "has" } else { "have" }
+            by_count(count, "has", "have")
         );
     }
     if let Some(count) = awaiting.count() {

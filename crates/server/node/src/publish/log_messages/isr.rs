@@ -6,7 +6,7 @@ use ottla_metadata::{
     Image,
     state::{Partition as PartitionRecord, TopicChanges},
 };
-use ottla_types::{BrokerId, Saturate, text::counted};
+use ottla_types::{BrokerId, Saturate, text::{counted, by_count}};
 use tracing::{info, warn};
 
 use crate::{node::Node, support::Summary};
@@ -161,7 +161,7 @@ impl Report {
                 "{} {} fewer in-sync replicas than min.insync.replicas ({}). Writes with acks=all fail until another \
                  replica is running and has caught up.",
                 counted(count, "partition"),
-                if count == 1 { "has" } else { "have" },
+                by_count(count, "has", "have"),
                 self.under_min_isr
             );
         }
@@ -177,7 +177,7 @@ impl Report {
                 "{} of this broker {} offline ({}): no replica with all committed records is available. Start the brokers \
                  that were last in the ISR.",
                 counted(count, "partition"),
-                if count == 1 { "is" } else { "are" },
+                by_count(count, "is", "are"),
                 self.offline
             );
         }
@@ -185,7 +185,7 @@ impl Report {
             info!(
                 "{} of this broker {} a leader again ({}).",
                 counted(count, "partition"),
-                if count == 1 { "has" } else { "have" },
+                by_count(count, "has", "have"),
                 self.online
             );
         }

@@ -6,10 +6,10 @@ use ottla_client::{
     Admin, ClusterMetadata, Isolation, OffsetSpec, TopicPartition,
     admin::transactions::TransactionFilter,
 };
-use ottla_types::{Saturate, text::Escaped};
+use ottla_types::{Saturate, text::{Escaped, duration}};
 
 use super::Promotion;
-use crate::{Context as _, Failure, Tool, age_text, tool::glance};
+use crate::{Context as _, Failure, Tool, tool::glance};
 
 /// The most transactions that a plan lists.
 const SHOWN: usize = 10;
@@ -92,7 +92,7 @@ impl Tool<'_> {
         } in shown
         {
             let details = producer.map(|(time, id)| {
-                let age = age_text((self.clock)().saturating_sub(time).saturate());
+                let age = duration((self.clock)().saturating_sub(time).saturate());
                 let name = ids.get(&id).map_or_else(
                     || format!("producer {id}"),
                     |it| format!("transactional id {}", Escaped(it)),

@@ -8,7 +8,7 @@ use ottla_client::{
     relay::{PartitionReader, writer::retry_if},
 };
 use ottla_records::AnyBatch;
-use ottla_types::{Saturate, loss::Loss, text::counted};
+use ottla_types::{Saturate, loss::Loss, text::{counted, by_count}};
 
 use crate::{
     Cause, Context as _, Failure, PartitionStatus, TopicStatus,
@@ -147,11 +147,7 @@ impl Tool<'_> {
         self.say(format_args!(
             "{} {}.",
             counted(plan.stopped.len(), "partition"),
-            if plan.stopped.len() == 1 {
-                "continues"
-            } else {
-                "continue"
-            }
+            by_count(plan.stopped.len(), "continues", "continue")
         ));
         Ok(())
     }

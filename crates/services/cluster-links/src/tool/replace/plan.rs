@@ -6,7 +6,7 @@ use std::{
 };
 
 use ottla_client::{ErrorCode, OffsetSpec};
-use ottla_types::text::counted;
+use ottla_types::text::{counted, by_count};
 
 use super::{Origin, Replaced};
 use crate::{
@@ -176,7 +176,7 @@ impl Tool<'_> {
             count => self.say(format_args!(
                 "{name}: up to {} that the source may lack {} saved in {}. Then it is deleted here, and copied anew.",
                 counted(count, "offset"),
-                if count == 1 { "is" } else { "are" },
+                by_count(count, "is", "are"),
                 saved_name(name, topic.here)
             )),
         }

@@ -75,7 +75,7 @@ impl Input {
                 if part == Part::Key
                     && (key.is_empty() || hidden_end(&String::from_utf8_lossy(key)).is_some()) =>
             {
-                (input::hex(key, " "), "hex")
+                (input::hex(key), "hex")
             }
             bytes => input::encode(bytes),
         };

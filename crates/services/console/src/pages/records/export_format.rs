@@ -111,7 +111,7 @@ fn cell(bytes: Option<&[u8]>, decoding: &Decoding) -> (String, &'static str) {
     match bytes.map(|bytes| (bytes, str::from_utf8(bytes))) {
         None => (String::new(), "null"),
         Some((_, Ok(text))) if text.chars().all(is_plain) => (text.to_owned(), "text"),
-        Some((bytes, _)) => (input::hex(bytes, " "), "hex"),
+        Some((bytes, _)) => (input::hex(bytes), "hex"),
     }
 }
 

@@ -199,7 +199,7 @@ impl Shown {
             if at > 0 {
                 self.push(" ", is_escape, is_match && marks::covers(places, at - 1));
             }
-            self.push(&hex(&[*byte], ""), is_escape, is_match);
+            self.push(&hex(&[*byte]), is_escape, is_match);
         }
     }
 

@@ -2,6 +2,7 @@
 
 use jiff::{Timestamp, civil::DateTime, tz::Offset};
 use regex::{Captures, Regex};
+use ottla_types::java::duration_ms;
 
 use crate::java::exception::Exception;
 
@@ -40,27 +41,11 @@ fn parse_datetime(text: &str) -> Option<i64> {
 /// Unix epoch.
 pub(crate) fn ago(text: &str) -> Result<i64, Exception> {
     let now = Timestamp::now().as_millisecond();
-    let time = parse_duration(text).and_then(|millis| now.checked_sub(millis));
+    let time = duration_ms(text).and_then(|millis| now.checked_sub(millis));
     time.ok_or_else(|| {
         let class = "java.time.format.DateTimeParseException";
         Exception::new(class, "Text cannot be parsed to a Duration")
     })
-}
-
-/// The milliseconds of a duration with the syntax of Java's `Duration`.
-fn parse_duration(text: &str) -> Option<i64> {
-    let pattern = r"(?i-u)^([+-]?)P(?:([+-]?\d+)D)?(?:T(?:([+-]?\d+)H)?(?:([+-]?\d+)M)?(?:([+-]?\d+)(?:[.,](\d{0,9}))?S)?)?$";
-    let parts = Regex::new(pattern).ok()?.captures(text)?;
-    if text.ends_with(['P', 'p', 'T', 't']) {
-        return None;
-    }
-    let fraction = parts.get(6).map_or("", |it| it.as_str());
-    let fraction: i64 = format!("{fraction:0<3.3}").parse().ok()?;
-    let mut millis = fraction * i64::from(sign(&parts, 5));
-    for (index, unit) in [(2, 86_400_000), (3, 3_600_000), (4, 60_000), (5, 1000)] {
-        millis = millis.checked_add(number::<i64>(&parts, index)?.checked_mul(unit)?)?;
-    }
-    millis.checked_mul(sign(&parts, 1).into())
 }
 
 /// The number in a group of the pattern, which is 0 if the group is absent.
@@ -92,21 +77,6 @@ mod tests {
             ("2026-01-01", None),
         ] {
             assert_eq!(datetime(text).ok(), expected, "{text}");
-        }
-    }
-
-    #[test]
-    fn durations_have_javas_syntax() {
-        for (text, expected) in [
-            ("P1DT2H3M4.5S", Some(93_784_500)),
-            ("pt-0,25s", Some(-250)),
-            ("-PT1H-1M", Some(-3_540_000)),
-            ("P", None),
-            ("P1DT", None),
-            ("P1W", None),
-            ("P99999999999999999D", None),
-        ] {
-            assert_eq!(parse_duration(text), expected, "{text}");
         }
     }
 }

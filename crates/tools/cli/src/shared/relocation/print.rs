@@ -1,6 +1,5 @@
 //! A plan as text and as JSON.
 
-use indicatif::HumanBytes;
 use ottla_client::{
     TopicPartition,
     admin::{
@@ -8,7 +7,7 @@ use ottla_client::{
         tiering::METADATA_TOPIC,
     },
 };
-use ottla_types::text::counted;
+use ottla_types::text::{counted, size};
 use serde_json::{Value, json};
 
 use crate::java::hash_order::joined;
@@ -26,7 +25,7 @@ pub(super) fn plan(plan: &Plan) -> String {
         let rows = others.iter().map(|change| {
             let copy = match change.added().len() {
                 0 => "-".to_owned(),
-                _ => HumanBytes(change.bytes_to_copy()).to_string(),
+                _ => size(change.bytes_to_copy()),
             };
             let (from, to) = (joined(&change.from, ","), joined(&change.to, ","));
             [change.partition.to_string(), from, to, copy]
@@ -49,7 +48,7 @@ pub(super) fn plan(plan: &Plan) -> String {
     text + &format!(
         "The plan copies {}, {}, and changes {}.\n",
         counted(plan.replicas_to_copy(), "replica"),
-        HumanBytes(plan.bytes_to_copy()),
+        size(plan.bytes_to_copy()),
         counted(moved.count() + plan.elections.len(), "leader")
     )
 }
@@ -62,7 +61,7 @@ fn catalogue_row(sizes: &[u64]) -> Option<[String; 4]> {
         name,
         "-".to_owned(),
         "-".to_owned(),
-        HumanBytes(bytes).to_string(),
+        size(bytes),
     ])
 }
 
@@ -78,14 +77,14 @@ fn brokers(plan: &Plan) -> String {
             };
         let rack = broker.rack.as_deref().unwrap_or("-");
         let capacity = broker.capacity_bytes.filter(|_| !has_equal_disks);
-        let capacity = capacity.map(|it| format!(" of {}", HumanBytes(it)));
+        let capacity = capacity.map(|it| format!(" of {}", size(it)));
         [
             format!("{id}{}", if broker.is_running { "" } else { " (down)" }),
             rack.escape_debug().to_string(),
             change(|load| load.replicas.to_string()),
             change(|load| load.leaders.to_string()),
-            change(|load| HumanBytes(load.bytes).to_string()) + &capacity.unwrap_or_default(),
-            change(|load| HumanBytes(load.traffic).to_string()),
+            change(|load| size(load.bytes)) + &capacity.unwrap_or_default(),
+            change(|load| size(load.traffic)),
             change(|load| {
                 load.skew
                     .map_or_else(|| "-".to_owned(), |it| it.to_string())
@@ -110,7 +109,7 @@ fn table<const N: usize>(header: [&str; N], rows: impl Iterator<Item = [String; 
 }
 
 pub(super) fn throttle(rate: Option<u64>) -> String {
-    let shown = HumanBytes(rate.unwrap_or(DEFAULT_THROTTLE));
+    let shown = size(rate.unwrap_or(DEFAULT_THROTTLE));
     let hint = if rate.is_none() {
         "; --throttle changes that"
     } else {

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use indicatif::{HumanBytes, ProgressBar};
+use indicatif::ProgressBar;
 use ottla_client::admin::balance::{Event, Progress};
-use ottla_types::text::counted;
+use ottla_types::text::{counted, size, by_count};
 use tokio::time::Instant;
 
 use crate::{
@@ -45,7 +45,7 @@ impl<'a> Watch<'a> {
             Event::Progress(progress) => return self.show(progress),
             Event::RateKept { broker, rate } => format!(
                 "Broker {broker} keeps its replication throttle of {}/s, which also limits these moves.",
-                HumanBytes(rate)
+                size(rate)
             ),
             Event::WaitingForBroker(broker) => {
                 format!("Waiting for broker {broker}, which is down.")
@@ -85,7 +85,7 @@ impl<'a> Watch<'a> {
                 .is_none_or(|it| it.elapsed() >= LINE_INTERVAL)
         {
             self.last_line = Some(Instant::now());
-            let (done, all) = (HumanBytes(now.bytes_done), HumanBytes(now.bytes));
+            let (done, all) = (size(now.bytes_done), size(now.bytes));
             self.lines
                 .line(format_args!("Moved {moves}, {done} of {all}{remark}."));
         }
@@ -112,7 +112,7 @@ fn remark(progress: Progress) -> String {
         (count, _) => format!(
             "; {} {} for the object store, see ottla health",
             counted(count, "move"),
-            if count == 1 { "waits" } else { "wait" }
+            by_count(count, "waits", "wait")
         ),
     }
 }

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use indicatif::HumanBytes;
 use ottla_backup::points::{self, PointMark, RestorePoint, Stored};
-use ottla_types::text::{Escaped, counted, joined, utc_millis};
+use ottla_types::text::{Escaped, counted, joined, utc_millis, size};
 use serde_json::{Value, json};
 
 use super::{FAILED, Options, failure};
@@ -83,7 +82,7 @@ fn write_stored(out: &Sink, stored: Stored) {
     };
     out.line(format_args!(
         "Stored for all its topics: {} in {}, without the segments of tiered storage.{held}",
-        HumanBytes(stored.bytes),
+        size(stored.bytes),
         counted(stored.objects, "object")
     ));
 }
@@ -143,7 +142,7 @@ fn write_table(out: &Sink, points: &[RestorePoint], is_of_topic: bool) {
             &utc_millis(point.time),
             &known(topics, 1),
             &known(point.offsets.to_string(), 1),
-            &known(HumanBytes(point.bytes).to_string(), 2),
+            &known(size(point.bytes), 2),
             &if kinds.is_empty() {
                 "-".to_owned()
             } else {

@@ -1,8 +1,7 @@
 //! `ottla backup verify`
 
-use indicatif::HumanBytes;
 use ottla_backup::points::Verification;
-use ottla_types::text::{Escaped, counted, joined, utc_millis};
+use ottla_types::text::{Escaped, counted, joined, utc_millis, size};
 use serde_json::json;
 
 use super::{FAILED, INCOMPLETE, Options, failure, list};
@@ -57,7 +56,7 @@ pub(super) async fn run(options: &Options, io: &Io) -> Result<i32, Exception> {
         );
         io.out.line(format_args!(
             "Verified {segments} and {chunks} with {}.\n{summary}",
-            HumanBytes(bytes)
+            size(bytes)
         ));
     }
     Ok(code)

@@ -1,9 +1,9 @@
 //! The output of `--list` and `--describe`.
 
 use ottla_client::Admin;
-use ottla_cluster_links::{LinkStatus, State, TopicStatus, age_text};
+use ottla_cluster_links::{LinkStatus, State, TopicStatus};
 use ottla_config::patterns::Patterns;
-use ottla_types::text::{Escaped, abridged, counted, joined};
+use ottla_types::text::{Escaped, abridged, counted, joined, duration};
 
 use crate::{
     io::{Io, Sink},
@@ -176,14 +176,14 @@ fn describe(link: &LinkStatus, shows_partitions: bool, out: &Sink) {
 fn ago(millis: Option<u64>) -> String {
     millis.map_or_else(
         || "unknown".to_owned(),
-        |it| format!("{} ago", age_text(it)),
+        |it| format!("{} ago", duration(it)),
     )
 }
 
 /// Until the source has answered a leader, the age counts from that leader's start, which was no progress.
 fn last_progress(millis: Option<u64>, has_answer: bool) -> String {
     match millis {
-        Some(age) if !has_answer => format!("none for at least {}", age_text(age)),
+        Some(age) if !has_answer => format!("none for at least {}", duration(age)),
         _ => ago(millis),
     }
 }
@@ -226,7 +226,7 @@ fn partition_rows(topic: &TopicStatus) -> Vec<[String; 7]> {
     }
     let partitions = topic.partitions.iter().map(|it| {
         let age = it.source_end_age_ms.filter(|_| it.lag.is_none());
-        let age = age.map(|it| format!(" ({} ago)", age_text(it)));
+        let age = age.map(|it| format!(" ({} ago)", duration(it)));
         [
             it.index.to_string(),
             number(it.end),

@@ -6,15 +6,8 @@ use std::{
     os::fd::AsFd as _,
 };
 
-use super::{
-    json,
-    lines::{self, Lines},
-    retention::Retention,
-    sending::{json_record, refuse_unmarked, unicode, unreadable},
-    settings::{Input, Settings},
-    utf16::Transcoder,
-};
-use crate::{io::Sink, java::exception::Exception, shared::waiting};
+use super::{json, lines::{self, Lines}, retention::Retention, sending::{json_record, refuse_nul, unicode, unreadable}, settings::{Input, Settings}};
+use crate::{io::Sink, java::exception::Exception, shared::{waiting, transcoder::Transcoder}};
 
 /// Returns whether the topic has to be created.
 pub(super) async fn check(
@@ -43,9 +36,7 @@ pub(super) async fn check(
         let mut number = 0;
         while let Some(chunk) = chunks.next().await {
             let chunk = chunk.map_err(|error| unreadable(&error))?;
-            if number == 0 {
-                refuse_unmarked(&chunk)?;
-            }
+            refuse_nul(&chunk, number)?;
             for bytes in lines::split(&chunk) {
                 number += 1;
                 let record = json_record(unicode(bytes, number)?, number, keeps_partitions)?;

@@ -7,18 +7,7 @@ use ottla_operations::schemas::Part;
 use ottla_records::Header;
 use tokio::time::sleep;
 
-use super::{
-    encoding::Encoder,
-    failures,
-    json::{self, JsonRecord},
-    lines::{self, Lines},
-    load::{Load, is_refusal},
-    quote,
-    reader::LineReader,
-    retention::Retention,
-    settings::{Input, Settings},
-    utf16,
-};
+use super::{encoding::Encoder, failures, json::{self, JsonRecord}, lines::{self, Lines}, load::{Load, is_refusal}, quote, reader::LineReader, retention::Retention, settings::{Input, Settings}};
 use crate::{io::Sink, java::exception::Exception};
 
 const SERIALIZATION: &str = "org.apache.kafka.common.errors.SerializationException";
@@ -61,20 +50,15 @@ impl Sending<'_> {
         let mut is_first = true;
         while let Some(chunk) = lines.next().await {
             let chunk = chunk.map_err(|error| unreadable(&error))?;
-            let mut chunk = &chunk[..];
+            let chunk = &chunk[..];
             if let Some(load) = self.load {
                 load.note_line_ends(chunk);
                 if !chunk.ends_with(b"\n") {
                     sleep(SIGNAL_PAUSE).await;
                 }
             }
-            if checks_encoding && number == 0 {
-                chunk = chunk
-                    .strip_prefix(BYTE_ORDER_MARK.as_bytes())
-                    .unwrap_or(chunk);
-                if self.settings.input != Input::Text {
-                    refuse_unmarked(chunk)?;
-                }
+            if checks_encoding && self.settings.input != Input::Text {
+                refuse_nul(chunk, number)?;
             }
             for bytes in lines::split(chunk) {
                 number += 1;
@@ -281,13 +265,19 @@ pub(super) fn unreadable(error: &io::Error) -> Exception {
     Exception::new("java.io.IOException", text)
 }
 
-/// Refuses input that begins with `chunk` if it is in a wide encoding without a byte order mark.
-pub(super) fn refuse_unmarked(chunk: &[u8]) -> Result<(), Exception> {
-    if utf16::is_unmarked(chunk) {
-        let text = "The input seems to be UTF-16 without a byte order mark, or UTF-32. Save the file as UTF-8. If its zero bytes are intended, use --input text.";
-        return Err(Exception::new(SERIALIZATION, text));
+/// Refuses a chunk with a NUL byte. `lines_before` lines precede it. The whole chunk is checked before any of it is sent,
+/// since the first line of UTF-16 without a byte order mark may have no such byte.
+pub(super) fn refuse_nul(chunk: &[u8], lines_before: u64) -> Result<(), Exception> {
+    if !chunk.contains(&0) {
+        return Ok(());
     }
-    Ok(())
+    let clean = lines::split(chunk).take_while(|line| !line.contains(&0));
+    let number = lines_before + clean.count() as u64 + 1;
+    let text = format!(
+        "Line {number} has a NUL byte, as UTF-16 without a byte order mark does. Save the file as UTF-8. If the byte is \
+         intended, use --input text."
+    );
+    Err(Exception::new(SERIALIZATION, text))
 }
 
 /// The text of line `number`, without a byte order mark. Joined files have one in later lines too.

@@ -4,11 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use ottla_client::{AlterConfig, ClientError, ConfigResource, ErrorCode};
-use ottla_types::{
-    LeaderEpoch, Offset, PartitionIndex, Uuid, WallMs,
-    loss::{Loss, cause},
-    text::Escaped,
-};
+use ottla_types::{LeaderEpoch, Offset, PartitionIndex, Uuid, WallMs, loss::{Loss, cause}, text::{Escaped, by_count}};
 use serde_json::{Value, json};
 
 use crate::{
@@ -94,7 +90,7 @@ pub(super) async fn run(
             io.out.line(format_args!(
                 "Acknowledged {} recorded {}. A backup drops its marks of losses in its next round.",
                 losses.len(),
-                if losses.len() == 1 { "loss" } else { "losses" }
+                by_count(losses.len(), "loss", "losses")
             ));
         }
     }

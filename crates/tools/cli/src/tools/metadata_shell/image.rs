@@ -12,6 +12,7 @@ use ottla_metadata::{
     },
 };
 use ottla_security::acl::{AclOperation, PatternType, Permission, ResourceType};
+use data_encoding::HEXLOWER;
 
 use super::tree::Node;
 use crate::{args::argparse::KAFKA_COMMIT, java::KAFKA_VERSION};
@@ -240,12 +241,7 @@ fn scram(image: &Image) -> Node {
 }
 
 fn credential(it: &ScramCredential) -> Node {
-    let hex = |bytes: &[u8]| {
-        bytes
-            .iter()
-            .map(|byte| format!("{byte:02x}"))
-            .collect::<String>()
-    };
+    let hex = |bytes| HEXLOWER.encode(bytes);
     Node::file(format_args!(
         "ScramCredentialData(salt={}, storedKey={}, serverKey={}, iterations={})",
         hex(&it.salt),

@@ -2,9 +2,9 @@
 
 use std::cell::{Cell, RefCell};
 
-use indicatif::{HumanBytes, ProgressBar};
+use indicatif::ProgressBar;
 use ottla_backup::restore::Event;
-use ottla_types::text::Escaped;
+use ottla_types::text::{Escaped, size};
 
 use crate::{io::Sink, print::progress};
 
@@ -57,7 +57,7 @@ impl<'a> Progress<'a> {
             None => "(waiting for the cluster)".to_owned(),
         };
         if self.bar.is_hidden() {
-            let (done, total) = (HumanBytes(self.bar.position()), HumanBytes(self.total));
+            let (done, total) = (size(self.bar.position()), size(self.total));
             let line = format!("Restoring: {done} of {total} {remark}");
             self.err.line(format_args!("{}.", line.trim_end()));
         }

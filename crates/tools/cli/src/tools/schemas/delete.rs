@@ -1,7 +1,7 @@
 //! `ottla schemas delete`.
 
 use ottla_operations::schemas::{Config, RegistryError};
-use ottla_types::text::{Escaped, joined};
+use ottla_types::text::{Escaped, joined, by_count};
 use serde_json::json;
 
 use super::{Session, options::Delete};
@@ -28,11 +28,7 @@ pub(super) async fn run(delete: &Delete, session: &Session<'_>) -> Result<(), Ex
         None => client.delete_subject(subject, permanent).await,
     };
     let versions = versions.map_err(explain)?;
-    let noun = if versions.len() == 1 {
-        "version"
-    } else {
-        "versions"
-    };
+    let noun = by_count(versions.len(), "version", "versions");
     let which = format!("{noun} {} of {}", joined(&versions), Escaped(subject));
     let text = match permanent {
         true => format!("Permanently deleted {which}.\n"),

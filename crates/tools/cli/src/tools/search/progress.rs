@@ -2,8 +2,9 @@
 
 use std::{io, time::Duration};
 
-use indicatif::{HumanBytes, HumanCount, ProgressBar};
+use indicatif::ProgressBar;
 use tokio::time::Instant;
+use ottla_types::text::{size, grouped, by_count};
 
 use crate::{io::Io, print::progress};
 
@@ -56,18 +57,14 @@ impl<'a> Progress<'a> {
     pub(super) fn finish(&self, passed: u64, bytes: u64) {
         self.bar.finish_and_clear();
         if !self.is_quiet {
-            let (state, bytes) = (self.state(passed), HumanBytes(bytes));
+            let (state, bytes) = (self.state(passed), size(bytes));
             self.io.err.line(format_args!("{state}, {bytes} read."));
         }
     }
 
     fn state(&self, passed: u64) -> String {
-        let noun = if self.matches == 1 {
-            "match"
-        } else {
-            "matches"
-        };
-        let [matches, passed, total] = [self.matches, passed, self.total].map(HumanCount);
+        let noun = by_count(self.matches, "match", "matches");
+        let [matches, passed, total] = [self.matches, passed, self.total].map(grouped);
         format!("{matches} {noun} in {passed} of {total} offsets")
     }
 }

@@ -6,7 +6,6 @@ use std::{
     sync::Arc,
 };
 
-use indicatif::HumanBytes;
 use jiff::Timestamp;
 use ottla_client::{ClientError, ErrorCode, TopicPartition, admin::health::Status};
 use ottla_objects::{
@@ -14,11 +13,7 @@ use ottla_objects::{
     holds::{self, Note},
 };
 use ottla_tiering::{METADATA_TOPIC, RemoteSegment, SegmentState, StoreError, StoreErrorKind};
-use ottla_types::{
-    Uuid,
-    extensions::objects,
-    text::{Escaped, Quoted, counted},
-};
+use ottla_types::{Uuid, extensions::objects, text::{Escaped, Quoted, counted, size}};
 use serde_json::json;
 
 use super::{
@@ -162,8 +157,8 @@ pub(super) fn judge(seen: &Evidence, grace_ms: i64, report: &mut Report) {
     }
 }
 
-fn total(sizes: impl Iterator<Item = u64>) -> HumanBytes {
-    HumanBytes(sizes.fold(0, u64::saturating_add))
+fn total(sizes: impl Iterator<Item = u64>) -> String {
+    size(sizes.fold(0, u64::saturating_add))
 }
 
 fn judge_catalogue(view: &View, report: &mut Report) {
@@ -283,7 +278,7 @@ fn judge_segments(seen: &Evidence, report: &mut Report) {
     };
     let (passed, bytes) = (
         counted(checks.passed, "segment"),
-        HumanBytes(checks.passed_bytes),
+        size(checks.passed_bytes),
     );
     report.set_detail(Check::Segments, format!("{passed} with {bytes} {depth}"));
 }
@@ -402,7 +397,7 @@ fn judge_retired(seen: &Evidence, report: &mut Report) {
             None => "",
         };
         Item {
-            line: format!("{} with the id {id}: {}, {}{remark}", Escaped(name), counted(*count, "segment"), HumanBytes(*bytes)),
+            line: format!("{} with the id {id}: {}, {}{remark}", Escaped(name), counted(*count, "segment"), size(*bytes)),
             fields: json!({"topic": name, "topicId": id.to_string(), "segments": count, "bytes": bytes, "keptUntilMs": expiry}),
         }
     });
@@ -466,7 +461,7 @@ fn judge_objects(seen: &Evidence, listing: &[(String, u64)], report: &mut Report
                 Err(error) => format!("; an unreadable backup may name this topic: {}", Escaped(error)),
             };
             Item {
-                line: format!("{}-{id}/: {}, {}{remark}", Escaped(name), counted(*count, "object"), HumanBytes(*bytes)),
+                line: format!("{}-{id}/: {}, {}{remark}", Escaped(name), counted(*count, "object"), size(*bytes)),
                 fields: json!({"topic": **name, "topicId": id.to_string(), "objects": count, "bytes": bytes, "inBackup": is_named.ok()}),
             }
         });
@@ -475,7 +470,7 @@ fn judge_objects(seen: &Evidence, listing: &[(String, u64)], report: &mut Report
         report.note_limit(BACKUP_LIMIT);
     }
     report.add(UNKNOWN, &single, |(key, size)| Item {
-        line: format!("{}, {}", Quoted(key), HumanBytes(**size)),
+        line: format!("{}, {}", Quoted(key), size(**size)),
         fields: json!({"key": key, "bytes": size}),
     });
     let detail = format!(

@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 
-use indicatif::{HumanBytes, HumanCount};
 use ottla_client::{
     BrokerNode, TopicPartition,
     admin::{
@@ -11,7 +10,7 @@ use ottla_client::{
         overview::{Load, Overview},
     },
 };
-use ottla_types::text::Escaped;
+use ottla_types::text::{Escaped, size, grouped};
 
 use super::snapshot::{Sizes, Snapshot};
 use crate::print::columns;
@@ -370,11 +369,11 @@ pub(super) fn or_dash(text: Option<String>) -> String {
 }
 
 pub(super) fn count(number: Option<i64>) -> String {
-    or_dash(number.map(|it| HumanCount(it.unsigned_abs()).to_string()))
+    or_dash(number.map(|it| grouped(it.unsigned_abs())))
 }
 
 pub(super) fn bytes(number: Option<i64>) -> String {
-    or_dash(number.map(|it| HumanBytes(it.unsigned_abs()).to_string()))
+    or_dash(number.map(|it| size(it.unsigned_abs())))
 }
 
 pub(super) fn rate(number: Option<f64>) -> String {

@@ -3,14 +3,11 @@
 pub(super) mod advice;
 mod pattern;
 
-use indicatif::HumanBytes;
 use ottla_client::Admin;
 use ottla_operations::deleted::{self, DeletedTopic, Listing, Options, Plan, Selector, Undeleted};
-use ottla_types::{
-    WallMs,
-    text::{Escaped, Quoted, counted, date_time, joined},
-};
+use ottla_types::{WallMs, text::{Escaped, Quoted, counted, joined, size}};
 use serde_json::{Value, json};
+use jiff::Timestamp;
 
 use self::pattern::Choice;
 use crate::{
@@ -139,7 +136,7 @@ fn row(topic: &DeletedTopic) -> [String; 8] {
         },
         kept.partitions.to_string(),
         kept.copy_count.to_string(),
-        format!("{}{remote}", HumanBytes(kept.bytes.unsigned_abs())),
+        format!("{}{remote}", size(kept.bytes.unsigned_abs())),
         topic.state().to_owned(),
     ]
 }
@@ -283,7 +280,7 @@ fn acls(plan: &Plan) -> Vec<String> {
 }
 
 fn utc(time: WallMs) -> String {
-    date_time(time.0, 'T').map_or_else(|| "never".to_owned(), |it| it + "Z")
+    Timestamp::from_millisecond(time.0).map_or_else(|_| "never".to_owned(), |it| format!("{it:.0}"))
 }
 
 fn topic_document(topic: &DeletedTopic) -> Value {

@@ -2,15 +2,12 @@
 
 use std::{cell::Cell, time::Duration};
 
-use indicatif::{HumanBytes, HumanCount, HumanDuration, ProgressBar};
+use indicatif::ProgressBar;
 use ottla_client::{Admin, relay::Failure};
 use ottla_operations::repartition::{
     Cancelled, Event, Finished, Options, Partitioner, Plan, Situation, Step, Tool,
 };
-use ottla_types::{
-    Saturate,
-    text::{Quoted, counted},
-};
+use ottla_types::{Saturate, text::{Quoted, counted, size, grouped, duration}};
 
 use crate::{
     args::options::Parsed,
@@ -171,16 +168,16 @@ impl Command<'_> {
         ));
         let copied = match plan.copied {
             0 => String::new(),
-            count => format!(", {} copied", HumanCount(count)),
+            count => format!(", {} copied", grouped(count)),
         };
-        let (records, bytes) = (HumanCount(plan.records), HumanBytes(plan.bytes));
+        let (records, bytes) = (grouped(plan.records), size(plan.bytes));
         out.line(format_args!("Records:     {records} ({bytes}){copied}"));
         out.line(format_args!(
             "Partitioner: {} ({})",
             partitioner.name(),
             partitioner.libraries()
         ));
-        let kept = HumanDuration(Duration::from_millis(plan.kept_ms().saturate()));
+        let kept = duration(plan.kept_ms());
         out.line(format_args!(
             "Original:    can be undeleted for {kept} after the swap"
         ));
@@ -232,7 +229,7 @@ impl Command<'_> {
 fn records_text(count: u64) -> String {
     format!(
         "{} record{}",
-        HumanCount(count),
+        grouped(count),
         ottla_types::text::plural(count)
     )
 }
@@ -289,7 +286,7 @@ impl<'a> Progress<'a> {
         match &bar {
             Some(bar) if !bar.is_hidden() => bar.tick(),
             Some(bar) => {
-                let [done, total] = [bar.position(), bar.length().unwrap_or(0)].map(HumanCount);
+                let [done, total] = [bar.position(), bar.length().unwrap_or(0)].map(grouped);
                 self.err
                     .line(format_args!("{activity}: {done} of {total} offsets."));
             }

@@ -2,17 +2,13 @@
 
 use std::time::Duration;
 
-use indicatif::HumanDuration;
 use ottla_client::{Admin, ClientError, TopicListing};
 use ottla_operations::{
     clients::Listing,
     topic_use::{Last, TopicUse, Uses, Verdict, is_unavailable},
     units,
 };
-use ottla_types::{
-    Saturate,
-    text::{Escaped, Quoted, abridged, counted},
-};
+use ottla_types::{Saturate, text::{Escaped, Quoted, abridged, counted, duration}};
 use serde_json::{Value, json};
 
 use crate::{io::Sink, java::exception::Exception, print::report};
@@ -126,7 +122,7 @@ pub(super) async fn load(admin: &Admin, topics: &[&str], err: &Sink) -> Option<U
 /// The line below a topic's heading.
 pub(super) fn line(usage: &TopicUse) -> String {
     let [written, read] =
-        [usage.written(), usage.read()].map(|it| it.text(|time| HumanDuration(time).to_string()));
+        [usage.written(), usage.read()].map(|it| it.text(duration));
     format!("\tLastWritten: {written}\tLastRead: {read}\n")
 }
 

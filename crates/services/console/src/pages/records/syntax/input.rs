@@ -1,6 +1,9 @@
 //! The text forms in which any bytes can be typed into the produce form.
 
+use std::sync::LazyLock;
+
 use base64::{Engine, engine::general_purpose::STANDARD};
+use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE, Encoding};
 
 pub(crate) type Headers = Vec<(Vec<u8>, Option<Vec<u8>>)>;
 
@@ -27,7 +30,7 @@ pub(crate) fn encode(bytes: Option<&[u8]>) -> (String, &'static str) {
     let is_plain = |c: char| matches!(c, '\n' | '\t') || !is_invisible(c);
     match str::from_utf8(bytes) {
         Ok(text) if text.chars().all(is_plain) => (text.to_owned(), "text"),
-        _ => (hex(bytes, " "), "hex"),
+        _ => (hex(bytes), "hex"),
     }
 }
 
@@ -49,25 +52,21 @@ pub(crate) const fn is_invisible(c: char) -> bool {
     )
 }
 
-pub(crate) fn hex(bytes: &[u8], separator: &str) -> String {
-    const DIGITS: &[u8; 16] = b"0123456789abcdef";
-    let mut text = String::with_capacity(bytes.len() * (2 + separator.len()));
-    for (index, byte) in bytes.iter().enumerate() {
-        if index > 0 {
-            text.push_str(separator);
-        }
-        text.extend([byte >> 4, byte & 15].map(|half| char::from(DIGITS[usize::from(half)])));
-    }
+/// Pairs of hexadecimal digits, with spaces between them.
+pub(crate) fn hex(bytes: &[u8]) -> String {
+    static SPACED: LazyLock<Encoding> = LazyLock::new(|| {
+        let mut specification = HEXLOWER.specification();
+        specification.wrap.width = 2;
+        specification.wrap.separator = " ".to_owned();
+        specification.encoding().expect("a valid specification")
+    });
+    let mut text = SPACED.encode(bytes);
+    text.pop();
     text
 }
 
 fn from_hex(digits: &[u8]) -> Option<Vec<u8>> {
-    let digit = |digit: u8| char::from(digit).to_digit(16);
-    let bytes = digits.chunks(2).map(|pair| match pair {
-        [high, low] => u8::try_from(digit(*high)? * 16 + digit(*low)?).ok(),
-        _ => None,
-    });
-    bytes.collect()
+    HEXLOWER_PERMISSIVE.decode(digits).ok()
 }
 
 /// Parses one header per line: `name=value`, or `name` for a null value. `\xNN` is a byte, `\\` a
@@ -125,7 +124,7 @@ pub(crate) fn format_headers(headers: &Headers) -> String {
 }
 
 fn escape(bytes: &[u8], is_special: impl Fn(char) -> bool) -> String {
-    let escaped = |bytes: &[u8]| format!(r"\x{}", hex(bytes, r"\x"));
+    let escaped = |bytes: &[u8]| format!(r"\x{}", hex(bytes).replace(' ', r"\x"));
     let mut text = String::new();
     for chunk in bytes.utf8_chunks() {
         for c in chunk.valid().chars() {

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use ottla_client::{Admin, ClientError, ErrorCode, TopicListing};
 use ottla_operations::deleted::{Listing, Plan, Selector, Undeleted, wait_for_followers};
-use ottla_types::text::{Escaped, counted, joined, shell_word};
+use ottla_types::text::{Escaped, counted, joined, shell_word, by_count};
 use tokio::time::timeout;
 
 use super::{failure, pattern::is_name, print_all, utc};
@@ -62,11 +62,7 @@ pub(in super::super) async fn after_deletion(
         _ => pattern.to_owned(),
     };
     // A pattern also matches earlier deletions, so its plan must be read first.
-    let step = if kept.len() == 1 {
-        "run"
-    } else {
-        "read this plan, and add --execute"
-    };
+    let step = by_count(kept.len(), "run", "read this plan, and add --execute");
     err.line(format_args!(
         "The data of {} stays on disk for --undelete, at most until {}. To free the space at once, {step}:\n  ottla topics --purge {}",
         counted(kept.len(), "topic"),
