@@ -199,9 +199,10 @@ impl DryRun {
 }
 
 fn unusable(listener: &str, reason: &str) -> StartError {
-    StartError::Unsupported(format!(
-        "Listener {listener} would stay closed, since the broker's dynamic configuration cannot be used for it: {reason}"
-    ))
+    StartError::DynamicListener {
+        listener: listener.to_owned(),
+        reason: reason.to_owned(),
+    }
 }
 
 /// The node's configuration with the dynamic settings of its metadata log, or without them if the log cannot be read. No file

@@ -49,6 +49,18 @@ pub enum StartError {
     /// The configuration asks for a feature that this version does not have.
     #[error("{0}")]
     Unsupported(String),
+    /// The dynamic configuration of a listener cannot be used. Only a dry run reports this, since a node starts without
+    /// the listener.
+    #[error(
+        "Listener {listener} would stay closed, since the broker's dynamic configuration cannot be used for it: {reason}"
+    )]
+    #[non_exhaustive]
+    DynamicListener {
+        /// The name of the listener.
+        listener: String,
+        /// The setting and its fault.
+        reason: String,
+    },
     /// A SASL setting is invalid, or its credentials or keys cannot be loaded.
     #[error(transparent)]
     Sasl(#[from] ottla_security::sasl::ConfigError),

@@ -36,13 +36,12 @@ use ottla_protocol::{
         DescribeQuorumResponse, describe_quorum_request,
     },
 };
-use tokio::time::{Instant, sleep};
 pub use topics::{
     DescribedPartition, DescribedTopic, NewPartitions, NewTopic, Reassignment, TopicListing,
     TopicResult, ValidatedTopic,
 };
 
-use crate::{ClientError, Cluster, ClusterMetadata, Connection, Connector};
+use crate::{ClientError, Cluster, ClusterMetadata, Connection, Connector, retry::Retries};
 
 /// Describes and changes a cluster. Clones share their connections.
 ///
@@ -158,17 +157,19 @@ impl Admin {
         F: Future<Output = Result<T, ClientError>>,
     {
         self.cluster.check_supported(call)?;
+        let retries = self.retries();
+        let once = async || attempt(self.cluster.any(retries.deadline, call).await?).await;
+        retries.run(ClientError::is_transient, once).await
+    }
+
+    /// The retries of a call that begins now.
+    pub(crate) fn retries(&self) -> Retries {
         let config = self.cluster.config();
-        let deadline = Instant::now() + config.api_timeout;
-        loop {
-            let connection = self.cluster.any(deadline, call).await?;
-            match attempt(connection).await {
-                Err(error) if error.is_transient() && Instant::now() < deadline => {
-                    sleep(config.retry_backoff).await;
-                }
-                result => return result,
-            }
-        }
+        Retries::new(config.api_timeout, config.retry_backoff)
+    }
+
+    pub(crate) const fn sharing(cluster: Arc<Cluster>) -> Self {
+        Self { cluster }
     }
 }
 

@@ -24,7 +24,8 @@ use tokio::{
 };
 
 use crate::{
-    ClientConfig, ClientError, ClusterMetadata, Connection, Connector, Reply, clock,
+    Awaited, ClientConfig, ClientError, ClusterMetadata, Connection, Connector, Reply, TimedOut,
+    clock,
     connection::{SPEAKS_HTTP, Stage},
 };
 use connections::Connections;
@@ -403,7 +404,8 @@ impl Cluster {
 
 /// The error of `call` when no node could take it in time.
 fn unassigned(call: &str) -> ClientError {
-    ClientError::Timeout(format!("Timed out waiting for a node assignment. Call: {call}").into())
+    let text = format!("Timed out waiting for a node assignment. Call: {call}");
+    ClientError::Timeout(TimedOut::new(Awaited::Broker, text))
 }
 
 /// Warns that the broker `id` cannot be reached or refuses the client, in the words of Apache's clients.

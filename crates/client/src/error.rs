@@ -8,8 +8,10 @@ use ottla_wire::{DecodeError, EncodeError};
 use thiserror::Error;
 
 mod texts;
+mod timeout;
 mod transaction;
 
+pub use timeout::{Awaited, TimedOut};
 pub use transaction::{TransactionError, TransactionErrorKind};
 
 /// Why a call failed. Cheap to clone, as one cause may fail many calls.
@@ -28,7 +30,7 @@ pub enum ClientError {
     },
     /// A time limit has passed. The text says what the call was waiting for.
     #[error("{0}")]
-    Timeout(Arc<str>),
+    Timeout(TimedOut),
     /// The connection could not be established, or ended before the response arrived.
     /// [`Cluster::explain`](crate::Cluster::explain) adds the broker, its address and the reason.
     #[error("The connection was closed before a response was received.")]

@@ -187,6 +187,7 @@ mod metadata;
 mod producer;
 mod record_requests;
 pub mod relay;
+mod retry;
 mod share;
 
 pub use admin::{
@@ -203,7 +204,7 @@ pub use consumer::{
     ConsumerEvent, GroupMetadata, GroupProtocol, Isolation, OffsetAndMetadata, PartitionBatches,
     Subscription,
 };
-pub use error::{ClientError, TransactionError, TransactionErrorKind};
+pub use error::{Awaited, ClientError, TimedOut, TransactionError, TransactionErrorKind};
 pub use metadata::{ClusterMetadata, PartitionMetadata, TopicMetadata};
 /// The messages of the protocol, for requests that this crate has no function for.
 pub use ottla_protocol as protocol;

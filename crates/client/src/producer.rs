@@ -27,7 +27,7 @@ pub use partitioner::partition_for_key;
 pub use transaction::TransactionConfig;
 use transaction::Transactions;
 
-use crate::{ClientError, Cluster, Connector, clock, cluster::Topics};
+use crate::{Awaited, ClientError, Cluster, Connector, TimedOut, clock, cluster::Topics};
 use ottla_types::ErrorCode;
 
 /// The number of a producer's last batches that a partition recognizes as duplicates.
@@ -358,6 +358,7 @@ impl Producer {
         let (topic, index) = (record.topic, record.partition.unwrap_or(0));
         let names = [Arc::from(topic)];
         let mut subject = format!("Topic {topic}");
+        let mut awaited = Awaited::Other;
         loop {
             let asked_at = Instant::now();
             let refreshed = self
@@ -383,6 +384,7 @@ impl Producer {
                         if usize::try_from(index).is_ok_and(|index| index < count) {
                             return Ok(());
                         }
+                        awaited = Awaited::Partition;
                         subject = format!(
                             "Partition {index} of topic {topic} with partition count {count} is"
                         );
@@ -393,7 +395,7 @@ impl Producer {
             if Instant::now() >= deadline {
                 let millis = self.shared.config.max_block.as_millis();
                 let text = format!("{subject} not present in metadata after {millis} ms.");
-                return Err(ClientError::Timeout(text.into()));
+                return Err(ClientError::Timeout(TimedOut::new(awaited, text)));
             }
             sleep(config.retry_backoff).await;
         }

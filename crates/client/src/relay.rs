@@ -16,6 +16,7 @@ pub mod joiner;
 #[doc(hidden)]
 pub mod producer_floor;
 mod reader;
+mod tail;
 #[doc(hidden)]
 pub mod writer;
 
@@ -24,11 +25,13 @@ pub use self::failure::Failure;
 pub use self::{
     failure::{Context, Endpoint},
     reader::PartitionReader,
+    tail::{TailOptions, Tailed, TopicTail},
 };
 #[doc(hidden)]
 pub use crate::{
     consumer::batch_fetcher::session::{FetchSession, SessionResponse},
     record_requests::{fetch_once, produce_once},
+    retry::Retries,
 };
 pub use crate::{
     consumer::{

@@ -129,7 +129,9 @@ impl<'a> Fields<'a> {
         };
         self.get("currentVoters", |value| match value {
             Value::Null => Some(None),
-            _ => Some(Some(value.as_array()?.iter().map(voter).collect::<Option<_>>()?)),
+            _ => Some(Some(
+                value.as_array()?.iter().map(voter).collect::<Option<_>>()?,
+            )),
         })
     }
 }

@@ -68,7 +68,9 @@ pub fn duration_ms(text: &str) -> Option<i64> {
         time = "";
         parts += 1;
     }
-    (time.is_empty() && parts > 0).then_some(total)?.checked_mul(if negative { -1 } else { 1 })
+    (time.is_empty() && parts > 0)
+        .then_some(total)?
+        .checked_mul(if negative { -1 } else { 1 })
 }
 
 fn seconds_ms(text: &str) -> Option<i64> {

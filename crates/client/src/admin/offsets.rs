@@ -10,7 +10,6 @@ use ottla_protocol::{
     },
 };
 use ottla_types::{ErrorCode, TopicPartition};
-use tokio::time::{Instant, sleep};
 
 use super::{
     Admin,
@@ -164,24 +163,20 @@ impl Admin {
         spec: OffsetSpec,
         isolation: Isolation,
     ) -> Result<BTreeMap<TopicPartition, i64>, ClientError> {
-        let config = self.cluster().config();
-        let deadline = Instant::now() + config.api_timeout;
+        let retries = self.retries();
         let mut topics: Vec<Arc<str>> = partitions
             .iter()
             .map(|partition| Arc::clone(&partition.topic))
             .collect();
         topics.dedup();
-        loop {
-            self.cluster()
-                .refresh(Topics::Named(&topics), false, deadline)
+        let attempt = async || {
+            let cluster = self.cluster();
+            cluster
+                .refresh(Topics::Named(&topics), false, retries.deadline)
                 .await?;
-            match list_offsets(self.cluster(), partitions, spec, isolation).await {
-                Err(error) if error.is_retriable() && Instant::now() < deadline => {
-                    sleep(config.retry_backoff).await;
-                }
-                result => return result,
-            }
-        }
+            list_offsets(cluster, partitions, spec, isolation).await
+        };
+        retries.run(ClientError::is_retriable, attempt).await
     }
 }
 

@@ -19,7 +19,10 @@ use ottla_protocol::messages::{
     describe_log_dirs_request::DescribableLogDirTopic,
 };
 pub use ottla_tiering::{BackupReport, METADATA_TOPIC, PartitionReport, TieringReport};
-use ottla_types::{ErrorCode, TopicPartition, text::{Escaped, duration}};
+use ottla_types::{
+    ErrorCode, TopicPartition,
+    text::{Escaped, duration},
+};
 
 use super::partitions::requests::by_topic;
 use crate::{Admin, ClientError, Reply};

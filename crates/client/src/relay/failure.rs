@@ -88,6 +88,11 @@ impl Failure {
         self.cause_as().and_then(ClientError::code)
     }
 
+    /// Whether the cause is an error of a client that [may pass](ClientError::is_transient).
+    pub fn is_transient(&self) -> bool {
+        self.cause_as().is_some_and(ClientError::is_transient)
+    }
+
     /// The system that has failed, if one is known.
     pub const fn endpoint(&self) -> Option<&Endpoint> {
         self.endpoint.as_ref()

@@ -28,6 +28,7 @@ use crate::{
             produce_request::{PartitionProduceData, TopicProduceData},
         },
     },
+    retry::Retries,
 };
 
 /// The smallest `segment.bytes`, which a request should not exceed.
@@ -53,25 +54,18 @@ pub async fn retry<T>(
     attempt: impl AsyncFnMut() -> Result<T, ClientError>,
 ) -> Result<T, ClientError> {
     let is_other_end = |it: &ClientError| it.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE);
-    retry_if(
-        |it: &ClientError| it.is_transient() || is_other_end(it),
-        attempt,
-    )
-    .await
+    patiently()
+        .run_mut(
+            |it: &ClientError| it.is_transient() || is_other_end(it),
+            attempt,
+        )
+        .await
 }
 
-/// Repeats `attempt` for a limited time after the errors that `may_pass` accepts.
-pub async fn retry_if<T, E>(
-    may_pass: impl Fn(&E) -> bool,
-    mut attempt: impl AsyncFnMut() -> Result<T, E>,
-) -> Result<T, E> {
-    let deadline = Instant::now() + RETRY_TIME;
-    loop {
-        match attempt().await {
-            Err(error) if may_pass(&error) && Instant::now() < deadline => sleep(RETRY_PAUSE).await,
-            result => return result,
-        }
-    }
+/// The retries of a copy, which outlast the restart of a broker.
+#[must_use]
+pub fn patiently() -> Retries {
+    Retries::new(RETRY_TIME, RETRY_PAUSE)
 }
 
 /// The requests that are not known to be uploaded, each with the offset after it and its size.

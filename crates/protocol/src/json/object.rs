@@ -2,9 +2,9 @@
 
 use std::ops::RangeInclusive;
 
+use data_encoding::HEXLOWER_PERMISSIVE;
 use ottla_wire::UnknownTags;
 use serde_json::{Map, Value};
-use data_encoding::HEXLOWER_PERMISSIVE;
 
 use super::{Json, JsonError};
 
@@ -129,7 +129,7 @@ impl<'v> ObjectReader<'v> {
         for entry in list.as_array().ok_or_else(wrong)? {
             let tag = entry.get("tag").and_then(Value::as_u64);
             let bytes = entry.get("hex").and_then(Value::as_str);
-let bytes = bytes.and_then(|hex| HEXLOWER_PERMISSIVE.decode(hex.as_bytes()).ok());
+            let bytes = bytes.and_then(|hex| HEXLOWER_PERMISSIVE.decode(hex.as_bytes()).ok());
             let tag = tag.and_then(|tag| u32::try_from(tag).ok());
             tags.push(tag.ok_or_else(wrong)?, &bytes.ok_or_else(wrong)?);
         }

@@ -181,7 +181,7 @@ impl Context {
             // An address is not sent to the server.
             Err(_) if !self.verifier.verify_host_name => Ipv4Addr::UNSPECIFIED.into(),
             Err(_) => {
-                return Err(TlsError(format!(
+                return Err(TlsError::new(format!(
                     "no certificate can be for the host name {}",
                     Quoted(host)
                 ))

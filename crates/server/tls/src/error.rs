@@ -49,10 +49,21 @@ impl fmt::Display for ConfigError {
 ///
 /// Streams return it inside an [`io::Error`]; see [`TlsError::of`].
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("{0}")]
-pub struct TlsError(pub(crate) String);
+#[error("{text}")]
+pub struct TlsError {
+    pub(crate) text: String,
+    /// Whether a revocation list, or the lack of one, has refused a certificate.
+    pub(crate) is_by_list: bool,
+}
 
 impl TlsError {
+    pub(crate) const fn new(text: String) -> Self {
+        Self {
+            text,
+            is_by_list: false,
+        }
+    }
+
     /// The TLS failure inside an error of a [`TlsStream`](crate::TlsStream), if it is one.
     #[must_use]
     pub fn of(error: &io::Error) -> Option<&Self> {
@@ -69,8 +80,13 @@ impl From<TlsError> for io::Error {
 impl From<rustls::Error> for TlsError {
     fn from(error: rustls::Error) -> Self {
         use rustls::Error;
-        Self(match error {
-            Error::InvalidCertificate(CertificateError::Other(reason)) => reason.to_string(),
+        Self::new(match error {
+            Error::InvalidCertificate(CertificateError::Other(reason)) => {
+                match reason.0.downcast_ref::<Self>() {
+                    Some(refusal) => return refusal.clone(),
+                    None => reason.to_string(),
+                }
+            }
             Error::NoCertificatesPresented => {
                 "the client has sent no certificate, but ssl.client.auth is required".to_owned()
             }

@@ -66,7 +66,7 @@ impl<In: Transport> Connector<In> for TlsConnector {
             .unwrap_or_default()
             .trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned()).map_err(|_| {
-            io::Error::from(TlsError(format!(
+            io::Error::from(TlsError::new(format!(
                 "no certificate can be for the host name {host}"
             )))
         })?;

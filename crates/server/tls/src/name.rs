@@ -1,12 +1,12 @@
 //! Distinguished names as Java compares them, and as it writes them (RFC 2253). ACLs and mapping rules depend on the text.
 
+use data_encoding::HEXLOWER;
 use unicode_normalization::UnicodeNormalization;
 use x509_parser::{
     asn1_rs::{Any, Class, FromDer, Tag, ToDer},
     oid_registry::OID_X509_COMMON_NAME,
     x509::{AttributeTypeAndValue, X509Name},
 };
-use data_encoding::HEXLOWER;
 
 /// The attribute types that RFC 2253 writes by name.
 const KEYWORDS: [(&str, &str); 9] = [

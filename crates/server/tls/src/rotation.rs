@@ -160,7 +160,7 @@ impl Context {
                 .and_then(|()| handshake(new, old))
                 .map_err(|error| {
                     let text = "The old and the new stores do not accept each other";
-                    ConfigError::new(KEYSTORE_LOCATION, text).because(error.0)
+                    ConfigError::new(KEYSTORE_LOCATION, text).because(error.text)
                 })?;
         }
         Ok(())
@@ -191,13 +191,12 @@ impl Context {
         handshake(self, self).map_err(|error| {
             let text =
                 "A client with these settings cannot connect to a server with these settings";
-            let is_by_list = error.0.contains(CRL_LOCATION) || error.0.contains("was revoked on");
-            let setting = if is_by_list {
+            let setting = if error.is_by_list {
                 CRL_LOCATION
             } else {
                 TRUSTSTORE_LOCATION
             };
-            ConfigError::new(setting, text).because(error.0)
+            ConfigError::new(setting, text).because(error.text)
         })
     }
 }
@@ -213,7 +212,7 @@ pub(crate) fn handshake(client: &Context, server: &Context) -> Result<(), TlsErr
     let mut from: Connection =
         ClientConnection::new(config.into(), Ipv4Addr::LOCALHOST.into())?.into();
     let mut to: Connection = ServerConnection::new(Arc::clone(&server.server))?.into();
-    let failed = |error: std::io::Error| TlsError(error.to_string());
+    let failed = |error: std::io::Error| TlsError::new(error.to_string());
     while from.wants_write() || to.wants_write() {
         let mut flight = Vec::new();
         from.write_tls(&mut flight).map_err(failed)?;

@@ -219,7 +219,7 @@ impl TlsStream {
         self.unread = unread.into();
         let rest = &input[progress.consumed..];
         if rest.len() > MAX_INCOMPLETE {
-            return Err(TlsError(
+            return Err(TlsError::new(
                 "a handshake message is larger than 64 KiB".to_owned(),
             ));
         }

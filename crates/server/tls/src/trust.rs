@@ -15,7 +15,7 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use webpki::{EndEntityCert, KeyUsage};
 
 use crate::{
-    Certificate,
+    Certificate, TlsError,
     certificate::ALGORITHMS,
     host::{self, NamedBy},
     revocation::RevocationLists,
@@ -90,7 +90,18 @@ impl Trust {
     }
 
     /// Checks a peer's certificate. Returns the reason of a refusal.
-    pub(crate) fn verify(&self, claim: &Claim<'_>) -> Result<(), String> {
+    pub(crate) fn verify(&self, claim: &Claim<'_>) -> Result<(), TlsError> {
+        let refusal = |reason| TlsError {
+            text: reason,
+            is_by_list: true,
+        };
+        self.verify_path(claim)
+            .map_err(TlsError::new)?
+            .map_err(refusal)
+    }
+
+    /// The outer error is about the certificates, and the inner one about their revocation.
+    fn verify_path(&self, claim: &Claim<'_>) -> Result<Result<(), String>, String> {
         let Claim { own, now, .. } = *claim;
         if claim.intermediates.len() >= MAX_CHAIN {
             return Err(format!("its chain has more than {MAX_CHAIN} certificates"));
@@ -125,9 +136,9 @@ impl Trust {
         if let Some(path) = path.as_ref().filter(|_| self.is_public) {
             verify_for_the_web(claim, path.anchor)?;
         }
-        claim.revoked.map_or(Ok(()), |lists| {
+        Ok(claim.revoked.map_or(Ok(()), |lists| {
             self.check_revocation(lists, &peer, path.as_ref())
-        })
+        }))
     }
 
     /// The trusted certificates with the name of a certificate's issuer.
@@ -196,7 +207,7 @@ impl Trust {
         // Each certificate is a start, since the peer may have sent some that are not on its path.
         let mut chain = [claim.own].into_iter().chain(&intermediates);
         chain.find_map(|it| self.first_revoked(lists, it, &intermediates))?;
-        self.verify(claim).err()
+        self.verify(claim).err().map(|it| it.text)
     }
 }
 

@@ -105,7 +105,7 @@ impl Verifier {
         let trust = self.trust.as_deref().unwrap_or_else(|| &SYSTEM);
         trust
             .revocation_of(&claim)
-            .map(|reason| refusal(&claim, &reason))
+            .map(|reason| refusal(&claim, &TlsError::new(reason)))
     }
 
     // The signatures are verified with the bare public key, since webpki does not parse certificates of version 1.
@@ -143,15 +143,18 @@ impl Verifier {
     }
 }
 
-fn refusal(claim: &Claim<'_>, reason: &str) -> TlsError {
+fn refusal(claim: &Claim<'_>, reason: &TlsError) -> TlsError {
     let whose = match claim.role {
         Role::Server => "server",
         Role::Client => "client",
     };
-    TlsError(format!(
-        "the {whose}'s certificate {} is refused: {reason}",
-        claim.own
-    ))
+    TlsError {
+        text: format!(
+            "the {whose}'s certificate {} is refused: {reason}",
+            claim.own
+        ),
+        is_by_list: reason.is_by_list,
+    }
 }
 
 fn parse(der: &[u8]) -> Result<Certificate, Error> {

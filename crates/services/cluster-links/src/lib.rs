@@ -30,7 +30,17 @@ mod store;
 mod sync;
 mod tool;
 
-pub use self::{host::{AppendKind, Host, LocalTopic, OpenTransaction, Position, Replica, View}, report::{Cause, Problem, Remark, Report, Subject}, service::Service, settings::Settings, status::{ForkStatus, GroupStatus, LinkStatus, PartitionStatus, State, Status, TopicStatus, Verdict, describe}, tool::{Stopped, Switch, Tool}};
+pub use self::{
+    host::{AppendKind, Host, LocalTopic, OpenTransaction, Position, Replica, View},
+    report::{Cause, Problem, Remark, Report, Subject},
+    service::Service,
+    settings::Settings,
+    status::{
+        ForkStatus, GroupStatus, LinkStatus, PartitionStatus, State, Status, TopicStatus, Verdict,
+        describe,
+    },
+    tool::{Stopped, Switch, Tool},
+};
 
 use ottla_client::relay::{Context, Failure};
 use ottla_types::text::abridged;

@@ -6,14 +6,13 @@ mod unreadable;
 use std::{ops::ControlFlow, sync::Arc, time::Duration};
 
 use ottla_client::{
-    Admin, ClientError, Connector, ConsumerConfig, Decompressor, ErrorCode, Notices, OffsetSpec,
-    PartitionBatches, TopicPartition,
-    relay::{BatchFetcher, PartitionReader, produce_once},
+    Admin, ClientError, Connector, ConsumerConfig, Decompressor, ErrorCode, Notices,
+    PartitionBatches,
+    relay::{BatchFetcher, Retries, TailOptions, Tailed, TopicTail, produce_once},
 };
 use ottla_records::{BatchBuilder, Compression, RecordDraft, WallMs};
 use ottla_types::{TopicId, cluster_mirror::STATE_TOPIC};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
-use tokio::time::{Instant, sleep};
 
 pub(crate) use self::records::{
     AclOwner, Action, Binding, Change, Claim, CopiedOffset, Fact, Fork, Key, Link, Records,
@@ -68,8 +67,9 @@ impl Store {
     /// Reads all records that were written before the call.
     pub(crate) async fn refresh(&self) -> Result<(), Failure> {
         let _turn = self.reading.lock().await;
-        let outcome = self.retry(async || self.read_to_end().await).await;
-        outcome.context(format_args!("read {STATE_TOPIC}"))?;
+        self.read_to_end()
+            .await
+            .context(format_args!("read {STATE_TOPIC}"))?;
         self.read().check_readable(None)
     }
 
@@ -86,8 +86,11 @@ impl Store {
             if size >= BATCH_BYTES || index + 1 == changes.len() {
                 let bytes = std::mem::replace(&mut batch, new_batch()).build();
                 let bytes = bytes.context(&action)?;
-                let attempt = async || self.produce(&bytes).await.at(&self.admin);
-                self.retry(attempt).await.context(&action)?;
+                let retries = Retries::new(self.admin.cluster().config().api_timeout, RETRY_PAUSE);
+                let written = retries.run(ClientError::is_retriable, async || {
+                    self.produce(&bytes).await
+                });
+                written.await.context_at(&self.admin, &action)?;
                 size = 0;
             }
         }
@@ -97,22 +100,8 @@ impl Store {
         }
     }
 
-    async fn retry(&self, attempt: impl AsyncFn() -> Result<(), Failure>) -> Result<(), Failure> {
-        let deadline = Instant::now() + self.admin.cluster().config().api_timeout;
-        let is_retriable = |it: &Failure| it.cause_as().is_some_and(ClientError::is_retriable);
-        loop {
-            match attempt().await {
-                Err(error) if is_retriable(&error) && Instant::now() < deadline => {
-                    sleep(RETRY_PAUSE).await;
-                }
-                result => return result,
-            }
-        }
-    }
-
-    async fn locate(
-        &self,
-    ) -> Result<(Arc<ottla_client::ClusterMetadata>, TopicId, i32), ClientError> {
+    /// The topic's id and leader.
+    async fn locate(&self) -> Result<(TopicId, i32), ClientError> {
         let metadata = self.fetcher.metadata(&[STATE_TOPIC.into()]).await?;
         let unknown = || ClientError::api(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
         let topic = metadata.topics.get(STATE_TOPIC).ok_or_else(unknown)?;
@@ -120,12 +109,11 @@ impl Store {
         let leader = topic.partitions.first().map(|it| it.leader);
         let leader = leader.filter(|it| *it >= 0);
         let leader = leader.ok_or(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE))?;
-        let id = topic.id;
-        Ok((metadata, id, leader))
+        Ok((topic.id, leader))
     }
 
     async fn produce(&self, batch: &[u8]) -> Result<(), ClientError> {
-        let (_, id, leader) = self.locate().await?;
+        let (id, leader) = self.locate().await?;
         let cluster = self.admin.cluster();
         if !cluster.metadata().brokers.contains_key(&leader) {
             self.admin.describe_partitions(&[]).await?;
@@ -136,28 +124,27 @@ impl Store {
     }
 
     async fn read_to_end(&self) -> Result<(), Failure> {
-        let (metadata, id, _) = self.locate().await.at(&self.admin)?;
-        let partition = TopicPartition::new(STATE_TOPIC, 0);
-        let reader = PartitionReader::new(&self.fetcher, &metadata, &partition, None)?;
-        let end = reader.offset(OffsetSpec::Latest).await?;
-        let end = end.ok_or(ClientError::Disconnected).at(reader)?;
+        let options = TailOptions {
+            awaits_topic: true,
+            needs_all_records: true,
+            ..TailOptions::default()
+        };
+        let mut tail = TopicTail::new(self.fetcher.clone(), STATE_TOPIC, options);
         {
-            let mut known = self.records.0.lock();
-            if known.0 != id {
-                *known = (id, Records::default());
-            }
+            let (topic_id, records) = &*self.records.0.lock();
+            tail.seek(*topic_id, records.offset);
         }
-        loop {
-            let offset = self.read().offset;
-            if offset >= end {
-                return Ok(());
+        tail.read_to_end(|topic_id, step| match step {
+            Tailed::Restart => {
+                *self.records.0.lock() = (topic_id, Records::default());
+                Ok(())
             }
-            let (batches, next) = reader.read(offset).await?;
-            self.apply(&batches, next).at(reader)?;
-        }
+            Tailed::Batches(batches) => self.apply(batches),
+        })
+        .await
     }
 
-    fn apply(&self, batches: &PartitionBatches, next_offset: i64) -> Result<(), ClientError> {
+    fn apply(&self, batches: &PartitionBatches) -> Result<(), ClientError> {
         let mut changes = Vec::new();
         batches.for_each(&mut Decompressor::new(), |consumed| {
             let (record, key) = (&consumed.record, consumed.record.key.unwrap_or_default());
@@ -173,7 +160,7 @@ impl Store {
                 records.apply(offset, change);
             }
         }
-        records.offset = next_offset;
+        records.offset = batches.next_offset().unwrap_or(records.offset);
         Ok(())
     }
 }

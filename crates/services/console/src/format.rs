@@ -75,7 +75,11 @@ pub(crate) const fn least_age(last: Last) -> Option<f64> {
 /// `1, 2, 3`
 pub(crate) fn list(items: impl IntoIterator<Item = impl Display>) -> String {
     let text = joined(items);
-    if text.is_empty() { UNKNOWN.to_owned() } else { text }
+    if text.is_empty() {
+        UNKNOWN.to_owned()
+    } else {
+        text
+    }
 }
 
 /// `host:9092`, `[::1]:9092`

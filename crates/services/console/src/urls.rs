@@ -16,7 +16,11 @@ use crate::error::{Error, Result};
 /// that begin with `~` get the prefix `~`.
 pub(crate) fn segment(name: impl AsRef<str>) -> String {
     let name = name.as_ref();
-    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
+        .remove(b'-')
+        .remove(b'.')
+        .remove(b'_')
+        .remove(b'~');
     let needs_prefix = matches!(name, "" | "." | "..") || name.starts_with('~');
     let prefix = if needs_prefix { "~" } else { "" };
     format!("{prefix}{}", utf8_percent_encode(name, RESERVED))

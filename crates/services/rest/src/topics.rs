@@ -11,13 +11,11 @@ use ottla_client::{
         MetadataRequest, MetadataResponse, metadata_request::MetadataRequestTopic,
         metadata_response::MetadataResponseTopic,
     },
+    relay::Retries,
 };
 use ottla_types::text::Quoted;
 use parking_lot::Mutex;
-use tokio::{
-    sync::OnceCell,
-    time::{Instant, sleep},
-};
+use tokio::{sync::OnceCell, time::Instant};
 
 use crate::{
     backend::CALL_TIMEOUT,
@@ -184,20 +182,19 @@ impl Topics {
     async fn request(&self, name: &str, missing: Missing) -> Result<Topic> {
         check_name(name)?;
         let start = Instant::now();
-        loop {
-            let error = match self.request_once(name, missing, start + CALL_TIMEOUT).await {
-                Ok(topic) => return Ok(topic),
-                Err(error) => error,
-            };
-            let is_unknown = error.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-            if is_unknown && (missing == Missing::Refuse || start.elapsed() >= CREATION_TIME) {
-                return Err(refusal!(NO_TOPIC, "Topic {name} not found"));
-            }
-            if !error.is_transient() || start.elapsed() >= CALL_TIMEOUT {
-                return Err(Refusal::from(error).during(format_args!("Topic {name}")));
-            }
-            sleep(BACKOFF).await;
-        }
+        let is_unknown =
+            |it: &ClientError| it.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        let is_awaited = || missing != Missing::Refuse && start.elapsed() < CREATION_TIME;
+        let may_pass = |it: &ClientError| it.is_transient() && (!is_unknown(it) || is_awaited());
+        let retries = Retries::new(CALL_TIMEOUT, BACKOFF);
+        let attempt = async || self.request_once(name, missing, retries.deadline).await;
+        retries
+            .run(may_pass, attempt)
+            .await
+            .map_err(|error| match is_unknown(&error) {
+                true => refusal!(NO_TOPIC, "Topic {name} not found"),
+                false => Refusal::from(error).during(format_args!("Topic {name}")),
+            })
     }
 
     /// The partition counts of the topics with these `names`, or else of all. A topic that does not exist has none.

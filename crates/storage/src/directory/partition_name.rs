@@ -9,8 +9,6 @@
 //!
 //! A topic may itself hold dots and dashes, so names are read from the end.
 
-use std::fmt;
-
 use ottla_types::{TopicPartition, Uuid};
 
 /// The role of a partition directory, which the end of its name tells.

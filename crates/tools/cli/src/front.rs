@@ -19,6 +19,7 @@ use crate::{
         syntax::Syntax,
     },
     io::{Io, lossy},
+    java::remedies::SEE_HELP,
     print::report,
 };
 
@@ -132,7 +133,7 @@ impl Definition {
             .or_else(|| closest(typed.trim_start_matches('-'), known()))
         {
             Some(known) => format!("Did you mean --{known}?"),
-            None => report::SEE_HELP.to_owned(),
+            None => SEE_HELP.to_owned(),
         };
         report::on_terminal(
             &io.err,

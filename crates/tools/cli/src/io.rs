@@ -10,7 +10,10 @@ use std::{
     },
 };
 
-use ottla_types::text::{Escaped, is_unprintable};
+use ottla_types::{
+    ErrorCode,
+    text::{Escaped, is_unprintable},
+};
 
 /// An output stream. Clones write to the same stream.
 #[derive(Clone)]
@@ -20,8 +23,6 @@ pub struct Sink {
     /// Whether the stream ends on a terminal. Standard error may do so and still count as a pipe.
     escapes: bool,
     is_ottla: bool,
-    /// Whether the text is an error report, and is searched for refusals by ACLs.
-    has_errors: bool,
     state: Arc<State>,
 }
 
@@ -48,7 +49,6 @@ impl Sink {
             is_terminal: false,
             escapes: false,
             is_ottla: false,
-            has_errors: false,
             state: Arc::default(),
         }
     }
@@ -80,15 +80,18 @@ impl Sink {
         self.state.has_failure.store(true, Ordering::Relaxed);
     }
 
-    /// Makes the stream [note each refusal](Self::note_refusal) in its text.
-    pub(crate) const fn watch_for_refusals(&mut self) {
-        self.has_errors = true;
-    }
-
-    /// Records if the error `message` says that a broker has refused a request for lack of a right.
-    pub(crate) fn note_refusal(&self, message: &str) {
-        let message = message.to_ascii_lowercase();
-        if message.contains("authorization failed") || message.contains("not authorized") {
+    /// Records if a reported error with this `code` is a refusal for lack of a right.
+    pub(crate) fn note_refusal(&self, code: Option<ErrorCode>) {
+        if matches!(
+            code,
+            Some(
+                ErrorCode::CLUSTER_AUTHORIZATION_FAILED
+                    | ErrorCode::DELEGATION_TOKEN_AUTHORIZATION_FAILED
+                    | ErrorCode::GROUP_AUTHORIZATION_FAILED
+                    | ErrorCode::TOPIC_AUTHORIZATION_FAILED
+                    | ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+            )
+        ) {
             self.state.has_refusal.store(true, Ordering::Relaxed);
         }
     }
@@ -126,9 +129,6 @@ impl Sink {
     /// Writes `text`, and ignores failures as [`line`](Self::line) does. On a terminal, characters that are not printable are
     /// escaped, apart from line ends and tabs.
     pub fn text(&self, text: impl fmt::Display) {
-        if self.has_errors {
-            self.note_refusal(&text.to_string());
-        }
         if self.escapes {
             self.styled(printable(&text.to_string()));
         } else {

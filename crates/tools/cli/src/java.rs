@@ -4,6 +4,7 @@ pub(crate) mod decimal;
 pub(crate) mod exception;
 pub(crate) mod hash_order;
 pub(crate) mod java_map;
+pub(crate) mod remedies;
 
 /// The version of Apache Kafka whose tools these are.
 pub const KAFKA_VERSION: &str = "4.3.1";

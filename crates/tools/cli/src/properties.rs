@@ -14,7 +14,14 @@ use ottla_client::{ClientConfig, Connector, Notices};
 use ottla_config::Properties;
 use ottla_types::Saturate;
 
-use crate::{io::Sink, java::exception::Exception, print::log::notices};
+use crate::{
+    io::Sink,
+    java::{
+        exception::Exception,
+        remedies::{self, NAME_BROKERS},
+    },
+    print::log::notices,
+};
 
 /// Reads properties without checking their keys, with `config.providers` resolved and values trimmed.
 pub(crate) fn load(path: &str) -> Result<Properties, Exception> {
@@ -75,17 +82,21 @@ impl<'a> Typed<'a> {
             Number::Int => (i64::from(i32::MIN), i64::from(i32::MAX), "INT"),
             Number::Long => (i64::MIN, i64::MAX, "LONG"),
         };
+        let no_number = || {
+            let error = invalid(key, text, &format!("Not a number of type {name}"));
+            remedies::of_number(key)
+                .into_iter()
+                .fold(error, Exception::with_remedy)
+        };
         match text.trim().parse::<i64>() {
-            Ok(number) if number < min || number > max => {
-                Err(invalid(key, text, &format!("Not a number of type {name}")))
-            }
+            Ok(number) if number < min || number > max => Err(no_number()),
             Ok(number) if number < least => Err(invalid(
                 key,
                 text,
                 &format!("Value must be at least {least}"),
             )),
             Ok(number) => Ok(Some(number)),
-            Err(_) => Err(invalid(key, text, &format!("Not a number of type {name}"))),
+            Err(_) => Err(no_number()),
         }
     }
 
@@ -193,7 +204,7 @@ pub(crate) fn client_config(
     let list = bootstrap_list(bootstrap, &notices).map_err(Unusable::Setting)?;
     let times = times(properties).map_err(Unusable::Setting)?;
     let mut config = ClientConfig::with_notices(&list, notices)
-        .map_err(|error| Unusable::Addresses(error.into()))?;
+        .map_err(|error| Unusable::Addresses(Exception::from(error).with_remedy(NAME_BROKERS)))?;
     config.role = role;
     client_id.clone_into(&mut config.client_id);
     let fields = [

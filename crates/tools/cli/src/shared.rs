@@ -25,6 +25,6 @@ pub(crate) mod selection;
 pub(crate) mod subscription;
 pub(crate) mod text_search;
 pub(crate) mod tool_error;
-pub(crate) mod verifiable;
 pub(crate) mod transcoder;
+pub(crate) mod verifiable;
 pub(crate) mod waiting;

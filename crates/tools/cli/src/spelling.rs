@@ -24,6 +24,7 @@ use crate::{
     },
     front::verbs::{self, GROUP_TOOLS, LETTERS, Operand, Verb},
     io::{Sink, lossy},
+    java::remedies::SEE_HELP,
     local::LocalServer,
     print::report,
     tools::definition,
@@ -257,7 +258,7 @@ impl<'a> Line<'a> {
         let mut words = Vec::from_iter(self.verb.map(|it| format!("--{}", it.flag)));
         let operand = self.verb.map_or(Operand::Existing, |it| it.operand);
         let refuse = |message| {
-            let remedy = report::SEE_HELP.to_owned();
+            let remedy = SEE_HELP.to_owned();
             Err(Slip { message, remedy })
         };
         let unexpected = |word: &String, count: &str| {

@@ -34,7 +34,7 @@ macro_rules! integers {
         }
     )*};
 }
-integers!(u8, i16, u16, i32, i64, i128, u32, u64, usize);
+integers!(i8, u8, i16, u16, i32, i64, i128, u32, u64, usize);
 
 impl Number for f64 {
     fn value(&self) -> Option<f64> {

@@ -231,7 +231,7 @@ fn report_run(run: &DryRun, inspection: &Inspection, report: &mut Report) {
             StartError::System { .. } => {
                 "Give the server more of the resource that the message names."
             }
-            _ if text.contains("dynamic configuration") => {
+            StartError::DynamicListener { .. } => {
                 "Correct or delete the broker's dynamic settings with ottla configs. If the broker is stopped, use --bootstrap-controller."
             }
             _ => "Correct the setting that the message names.",

@@ -5,10 +5,16 @@ use std::{
     fmt,
 };
 
-use ottla_types::{TopicPartition, text::{Escaped, counted}};
+use ottla_types::{
+    TopicPartition,
+    text::{Escaped, counted},
+};
 
 use super::PartitionLayout;
-use crate::admin::{partitions::reassignments::without, why::text::{listed, named}};
+use crate::admin::{
+    partitions::reassignments::without,
+    why::text::{listed, named},
+};
 
 /// What a plan is to achieve.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

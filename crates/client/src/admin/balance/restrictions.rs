@@ -7,7 +7,13 @@ use futures_util::future::join_all;
 use ottla_types::{ErrorCode, text::counted};
 
 use super::{Goal, Layout};
-use crate::{Admin, ClientError, admin::{coordinator_topics::{CoordinatorTopic, OFFSETS, SHARE_STATE, TRANSACTIONS}, why::text::named}};
+use crate::{
+    Admin, ClientError,
+    admin::{
+        coordinator_topics::{CoordinatorTopic, OFFSETS, SHARE_STATE, TRANSACTIONS},
+        why::text::named,
+    },
+};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Restrictions {

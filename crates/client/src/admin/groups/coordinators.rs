@@ -261,10 +261,19 @@ fn is_temporary(error: &ClientError) -> bool {
 }
 
 /// The error of a call whose last attempt has failed with the temporary error `cause`.
-pub(super) fn timed_out(call: &str, cause: &ClientError) -> ClientError {
+fn timed_out(call: &str, cause: &ClientError) -> ClientError {
     match cause {
         ClientError::Timeout(_) => cause.clone(),
         _ => ClientError::Timeout(format!("Call {call} timed out. Last error: {cause}").into()),
+    }
+}
+
+/// The error of a call that was repeated after transient errors, and has ended with `error`.
+pub(super) fn after_retries(call: &str, error: ClientError) -> ClientError {
+    if error.is_transient() {
+        timed_out(call, &error)
+    } else {
+        error
     }
 }
 

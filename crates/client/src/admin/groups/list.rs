@@ -1,19 +1,18 @@
 //! Lists the groups of a cluster.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use futures_util::future::try_join_all;
 use ottla_protocol::{
     ApiKey,
     messages::{ListGroupsRequest, ListGroupsResponse},
 };
-use tokio::time::{Instant, sleep};
 
 use super::{
-    coordinators::{timed_out, within},
+    coordinators::{after_retries, within},
     kinds::{GroupKind, GroupState},
 };
-use crate::{Admin, ClientError, cluster::Topics};
+use crate::{Admin, ClientError, Connection, cluster::Topics};
 
 /// A group in the result of [`Admin::list_groups`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,38 +85,34 @@ impl Admin {
         &self,
         filter: &GroupFilter,
     ) -> Result<Vec<GroupListing>, ClientError> {
-        let config = self.cluster().config();
-        let deadline = Instant::now() + config.api_timeout;
-        loop {
-            let connection = self.cluster().any(deadline, "findAllBrokers").await?;
-            let attempt = async {
-                let topics = Topics::Named(&[]);
-                let metadata = self.cluster().refresh_from(&connection, topics, false);
-                let metadata = metadata.await?;
-                if metadata.brokers.is_empty() {
-                    return Err(ClientError::Disconnected);
-                }
-                let mut requests = Vec::new();
-                let avoided = &self.cluster().avoided;
-                for id in metadata.brokers.keys().filter(|id| !avoided.contains(**id)) {
-                    requests.push(self.groups_of(*id, filter));
-                }
-                try_join_all(requests).await
-            };
-            match within("listGroups", deadline, attempt).await {
-                Ok(lists) => {
-                    // A group is listed twice while its coordinator moves.
-                    let mut seen = BTreeSet::new();
-                    let groups = lists.into_iter().flatten();
-                    return Ok(groups.filter(|it| seen.insert(it.id.clone())).collect());
-                }
-                Err(error) if !error.is_transient() => return Err(error),
-                Err(error) if Instant::now() + config.retry_backoff >= deadline => {
-                    return Err(timed_out("listGroups", &error));
-                }
-                Err(_) => sleep(config.retry_backoff).await,
+        let retries = self.retries();
+        let ask_all = async |connection: Arc<Connection>| {
+            let topics = Topics::Named(&[]);
+            let metadata = self.cluster().refresh_from(&connection, topics, false);
+            let metadata = metadata.await?;
+            if metadata.brokers.is_empty() {
+                return Err(ClientError::Disconnected);
             }
-        }
+            let mut requests = Vec::new();
+            let avoided = &self.cluster().avoided;
+            for id in metadata.brokers.keys().filter(|id| !avoided.contains(**id)) {
+                requests.push(self.groups_of(*id, filter));
+            }
+            try_join_all(requests).await
+        };
+        let attempt = async || {
+            let connection = self
+                .cluster()
+                .any(retries.deadline, "findAllBrokers")
+                .await?;
+            within("listGroups", retries.deadline, ask_all(connection)).await
+        };
+        let lists = retries.run(ClientError::is_transient, attempt).await;
+        let lists = lists.map_err(|error| after_retries("listGroups", error))?;
+        // A group is listed twice while its coordinator moves.
+        let mut seen = BTreeSet::new();
+        let groups = lists.into_iter().flatten();
+        Ok(groups.filter(|it| seen.insert(it.id.clone())).collect())
     }
 
     pub(crate) async fn groups_of(

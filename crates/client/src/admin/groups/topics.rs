@@ -9,9 +9,8 @@ use ottla_protocol::messages::{
     MetadataRequest, MetadataResponse, metadata_request::MetadataRequestTopic,
 };
 use ottla_types::{ErrorCode, TopicPartition};
-use tokio::time::{Instant, sleep};
 
-use super::coordinators::{timed_out, within};
+use super::coordinators::{after_retries, within};
 use crate::{Admin, ClientError, ClusterMetadata, Connection, PartitionMetadata};
 
 impl Admin {
@@ -43,20 +42,18 @@ impl Admin {
         if topics.is_empty() {
             return Ok(ClusterMetadata::default());
         }
-        let config = self.cluster().config();
-        let deadline = Instant::now() + config.api_timeout;
-        loop {
-            let connection = self.cluster().any(deadline, "listNodes").await?;
-            match within("describeTopics", deadline, request(&connection, topics)).await {
-                Err(error) if error.is_transient() => {
-                    if Instant::now() + config.retry_backoff >= deadline {
-                        return Err(timed_out("describeTopics", &error));
-                    }
-                    sleep(config.retry_backoff).await;
-                }
-                result => return result,
-            }
-        }
+        let retries = self.retries();
+        let attempt = async || {
+            let connection = self.cluster().any(retries.deadline, "listNodes").await?;
+            within(
+                "describeTopics",
+                retries.deadline,
+                request(&connection, topics),
+            )
+            .await
+        };
+        let result = retries.run(ClientError::is_transient, attempt).await;
+        result.map_err(|error| after_retries("describeTopics", error))
     }
 }
 

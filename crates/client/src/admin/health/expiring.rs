@@ -2,7 +2,6 @@
 
 use ottla_types::text::{Escaped, Quoted, counted};
 
-
 const SECONDS_PER_DAY: i64 = 24 * 3600;
 /// The time before its end from which a certificate is reported, in seconds.
 const WARNING_PERIOD: i64 = 30 * SECONDS_PER_DAY;

@@ -9,7 +9,10 @@ use super::{
     judge::reason,
     observations::{Partition, Progress, QuorumView, majority},
 };
-use crate::admin::why::{Cause, Diagnosis, Finding, text::{listed, named}};
+use crate::admin::why::{
+    Cause, Diagnosis, Finding,
+    text::{listed, named},
+};
 
 /// The answer to a question about a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -14,7 +14,9 @@ use super::{
     PartitionResults,
     requests::{longer, unassigned},
 };
-use crate::{Admin, ClientConfig, ClientError, ClusterMetadata, Connection, clock};
+use crate::{
+    Admin, Awaited, ClientConfig, ClientError, ClusterMetadata, Connection, TimedOut, clock,
+};
 
 /// A kind of request that the leaders of partitions answer.
 #[derive(Clone, Copy, Debug)]
@@ -54,7 +56,7 @@ impl LeaderCall {
         let text = format!(
             "Call(callName={call}, deadlineMs={now}, tries={lookups}, nextAllowedTryMs={now}) timed out at {now} after {lookups} attempt(s)"
         );
-        ClientError::Timeout(text.into())
+        ClientError::Timeout(TimedOut::new(Awaited::Leader, text))
     }
 }
 

@@ -6,7 +6,6 @@ use ottla_protocol::{
     ApiKey,
     messages::{MetadataRequest, MetadataResponse, metadata_request::MetadataRequestTopic},
 };
-use tokio::time::{Instant, sleep};
 
 use crate::{Admin, ClientError, ClusterMetadata, Connection, cluster::Topics};
 
@@ -36,18 +35,10 @@ impl Admin {
         call: &str,
         topics: Option<&[Arc<str>]>,
     ) -> Result<ClusterMetadata, ClientError> {
-        let cluster = self.cluster();
-        cluster.check_supported(call)?;
-        let deadline = Instant::now() + cluster.config().api_timeout;
-        loop {
-            let connection = cluster.any(deadline, call).await?;
-            match self.fetch_metadata_at(&connection, topics).await {
-                Err(error) if error.is_transient() && Instant::now() < deadline => {
-                    sleep(cluster.config().retry_backoff).await;
-                }
-                result => return result,
-            }
-        }
+        self.retry(call, async |connection| {
+            self.fetch_metadata_at(&connection, topics).await
+        })
+        .await
     }
 
     async fn fetch_metadata_at(

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use ottla_types::{ErrorCode, TopicPartition};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::{Admin, ClientError, Connection, cluster::Topics};
+use crate::{Admin, Awaited, ClientError, Connection, TimedOut, cluster::Topics};
 
 /// The most partitions in one request to the controller, which refuses to write more than 10,000
 /// records for a request.
@@ -27,7 +27,8 @@ pub(crate) fn by_topic<'a, T>(
 
 /// The error of `call` when no broker could take it in time.
 pub(crate) fn unassigned(call: &str) -> ClientError {
-    ClientError::Timeout(format!("Timed out waiting for a node assignment. Call: {call}").into())
+    let text = format!("Timed out waiting for a node assignment. Call: {call}");
+    ClientError::Timeout(TimedOut::new(Awaited::Broker, text))
 }
 
 impl Admin {

@@ -18,7 +18,10 @@ use ottla_metadata::{
     state::{ConfigKind, Partition as PartitionRecord, PartitionEpoch, TopicChanges},
 };
 use ottla_quorum::{MetadataCommand, MetadataRequest};
-use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, Saturate, TopicId, Uuid, text::{counted, by_count}};
+use ottla_types::{
+    ErrorCode, Mono, Offset, PartitionIndex, Saturate, TopicId, Uuid,
+    text::{by_count, counted},
+};
 use parking_lot::Mutex;
 use tracing::{debug, error, warn};
 

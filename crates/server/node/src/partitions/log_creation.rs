@@ -32,7 +32,10 @@ use ottla_metadata::{
 };
 use ottla_replication::LeaderUpdate;
 use ottla_storage::{ReplicaState, directory::PartitionDirectory};
-use ottla_types::{BrokerId, Now, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, Uuid, text::{Escaped, counted, by_count}};
+use ottla_types::{
+    BrokerId, Now, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, Uuid,
+    text::{Escaped, by_count, counted},
+};
 use parking_lot::Mutex;
 use tracing::{error, warn};
 

@@ -8,7 +8,10 @@ use ottla_metadata::{
 };
 use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_storage::directory::inventory::ReplicaId;
-use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, text::{counted, by_count}};
+use ottla_types::{
+    ErrorCode, LeaderEpoch, Mono, Offset,
+    text::{by_count, counted},
+};
 use parking_lot::Mutex;
 use tracing::{debug, warn};
 

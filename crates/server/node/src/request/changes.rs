@@ -15,7 +15,7 @@ use ottla_security::{
     acl::{Acl, AclOperation, PatternType, Permission, ResourceType},
     sasl::scram::Hash,
 };
-use ottla_types::text::{joined, by_count};
+use ottla_types::text::{by_count, joined};
 
 /// A request whose changes are in the audit log.
 pub(crate) trait Audited {

@@ -15,7 +15,7 @@ pub(super) struct Refusal(pub(super) TlsError, pub(super) [u8; 7]);
 pub(super) fn check(bytes: &[u8]) -> Result<bool, Refusal> {
     let refuse = |text: &str, alert| {
         Err(Refusal(
-            TlsError(text.to_owned()),
+            TlsError::new(text.to_owned()),
             [21, 3, 3, 0, 2, 2, alert],
         ))
     };

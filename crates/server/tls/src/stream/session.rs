@@ -99,7 +99,7 @@ fn act<Side>(
                 let start = work.unsent.len();
                 work.unsent.resize(start + size.required_size, 0);
                 data.encode(&mut work.unsent[start..])
-                    .map_err(|error| TlsError(error.to_string()))?;
+                    .map_err(|error| TlsError::new(error.to_string()))?;
             }
         }
         // The stream sends `unsent` before anything that is encrypted later.
@@ -111,12 +111,12 @@ fn act<Side>(
                 Some((Message::CloseNotify, records)) => traffic.queue_close_notify(records),
                 None => Ok(0),
             };
-            progress.encrypted = encrypted.map_err(|error| TlsError(error.to_string()))?;
+            progress.encrypted = encrypted.map_err(|error| TlsError::new(error.to_string()))?;
             return Ok(false);
         }
         ConnectionState::BlockedHandshake | ConnectionState::Closed => return Ok(false),
         _ => {
-            return Err(TlsError(
+            return Err(TlsError::new(
                 "the peer has sent data that the connection does not expect".to_owned(),
             ));
         }

@@ -9,12 +9,15 @@ use std::{
 
 use futures_util::{StreamExt as _, stream};
 use ottla_client::{
-    Admin, ClientError, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec,
-    PartitionBatches, TopicPartition,
-    relay::{BatchFetcher, PartitionReader, writer::retry_if},
+    Admin, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec, PartitionBatches,
+    TopicPartition,
+    relay::{BatchFetcher, PartitionReader, writer::patiently},
 };
 use ottla_records::{AnyBatch, BatchError, RecordView};
-use ottla_types::{Saturate, text::{counted, by_count}};
+use ottla_types::{
+    Saturate,
+    text::{by_count, counted},
+};
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::{Switch, Tool, losses};
@@ -71,8 +74,9 @@ impl<'a> Reader<'a> {
     pub(super) async fn next(&mut self) -> Result<Option<PartitionBatches>, Failure> {
         while !self.offsets.is_empty() {
             let action = format!("read {} at offset {}", self.partition, self.offsets.start);
-            let may_pass = |it: &Failure| it.cause_as().is_some_and(ClientError::is_transient);
-            let read = retry_if(may_pass, async || self.fetch().await).await;
+            let read = patiently()
+                .run_mut(Failure::is_transient, async || self.fetch().await)
+                .await;
             if let Some(batches) = read.context(&action)? {
                 return Ok(Some(batches));
             }

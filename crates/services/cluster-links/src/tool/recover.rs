@@ -3,7 +3,10 @@
 mod accept;
 
 use ottla_client::ClusterMetadata;
-use ottla_types::{cluster_mirror::MirrorState, text::{counted, by_count}};
+use ottla_types::{
+    cluster_mirror::MirrorState,
+    text::{by_count, counted},
+};
 
 use super::{
     Switch, Tool, refuse,

@@ -6,7 +6,11 @@ mod transactions;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::{AlterConfig, OffsetSpec};
-use ottla_types::{Saturate, cluster_mirror::{FAILOVER, LINK, MirrorState, STATE}, text::{counted, by_count}};
+use ottla_types::{
+    Saturate,
+    cluster_mirror::{FAILOVER, LINK, MirrorState, STATE},
+    text::{by_count, counted},
+};
 
 pub use self::report::Stopped;
 use self::transactions::Evidence;

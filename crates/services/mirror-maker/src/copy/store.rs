@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc, time::Duration};
 
 use ottla_client::{
-    Admin, AutoOffsetReset, ClientError, Consumer, ConsumerConfig, Decompressor, ErrorCode,
-    Isolation, OffsetSpec, TopicPartition, Uuid,
+    Admin, ClientError, ConsumerConfig, Decompressor, Isolation,
+    relay::{BatchFetcher, TailOptions, Tailed, TopicTail},
 };
 use tokio::{sync::Mutex, time::Instant};
 
@@ -34,22 +34,38 @@ pub(super) struct Store {
     state: Mutex<State>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct State {
-    topic_id: Uuid,
+    tail: TopicTail,
     values: Values,
-    /// The next offset to read in each partition.
-    next: BTreeMap<TopicPartition, i64>,
     /// The start of the last complete read.
     read_at: Option<Instant>,
 }
 
 impl Store {
     pub(super) fn new(flow: &Arc<Flow>) -> Self {
+        let worker = &flow.worker;
+        let config = ConsumerConfig {
+            isolation: Isolation::ReadCommitted,
+            fetch_max_bytes: 1_000_000,
+            fetch_max_wait: Duration::from_millis(50),
+            ..ConsumerConfig::default()
+        };
+        let fetcher = BatchFetcher::new(worker.connector.clone(), config);
+        let options = TailOptions {
+            awaits_topic: true,
+            follows_truncation: true,
+            patience: Some(PATIENCE),
+            ..TailOptions::default()
+        };
         Self {
             flow: Arc::clone(flow),
-            admin: Admin::new(flow.worker.connector.clone()),
-            state: Mutex::default(),
+            admin: Admin::new(worker.connector.clone()),
+            state: Mutex::new(State {
+                tail: TopicTail::new(fetcher, worker.positions.name.as_str(), options),
+                values: Values::default(),
+                read_at: None,
+            }),
         }
     }
 
@@ -62,105 +78,57 @@ impl Store {
         let mut state = self.state.lock().await;
         if state.read_at.is_none_or(|at| at <= since) {
             let start = Instant::now();
-            let (topic_id, ends) = self.ends().await?;
-            let is_ahead = |(partition, next)| ends.get(partition).is_none_or(|end| end < next);
-            if state.topic_id != topic_id
-                || state.read_at.is_some_and(|at| at.elapsed() > MAX_AGE)
-                || state.next.iter().any(is_ahead)
-            {
-                *state = State {
-                    topic_id,
-                    ..State::default()
-                };
+            self.create_topic().await?;
+            if state.read_at.take_if(|at| at.elapsed() > MAX_AGE).is_some() {
+                state.tail.forget();
             }
-            self.catch_up(&mut state, ends).await?;
+            self.catch_up(&mut state).await?;
             state.read_at = Some(start);
         }
         Ok(Arc::clone(&state.values))
     }
 
-    /// The id of the topic, and the high watermark of each partition.
-    async fn ends(&self) -> Result<(Uuid, BTreeMap<TopicPartition, i64>), ClientError> {
+    async fn create_topic(&self) -> Result<(), ClientError> {
         let mut topic = self.flow.worker.positions.clone();
         topic
             .settings
             .entry("segment.bytes".into())
             .or_insert_with(|| SEGMENT_BYTES.to_string());
-        let count = internal::ensure(&self.admin, &topic, Kind::Positions).await?;
-        let name: Arc<str> = topic.name.as_str().into();
-        let partitions: Vec<_> = (0..count)
-            .map(|index| TopicPartition::new(Arc::clone(&name), index))
-            .collect();
-        let ends =
-            self.admin
-                .list_offsets(&partitions, OffsetSpec::Latest, Isolation::ReadUncommitted);
-        let ends = ends.await?;
-        match self.admin.cluster().metadata().topics.get(&name) {
-            Some(known) if known.partitions.len() == ends.len() => Ok((known.id, ends)),
-            _ => Err(ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE)),
-        }
+        let ensured = internal::ensure(&self.admin, &topic, Kind::Positions);
+        ensured.await.map(drop)
     }
 
-    async fn catch_up(
-        &self,
-        state: &mut State,
-        mut ends: BTreeMap<TopicPartition, i64>,
-    ) -> Result<(), ClientError> {
+    async fn catch_up(&self, state: &mut State) -> Result<(), ClientError> {
         let worker = &self.flow.worker;
-        let config = ConsumerConfig {
-            auto_offset_reset: AutoOffsetReset::Earliest,
-            isolation: Isolation::ReadCommitted,
-            auto_commit: None,
-            allow_auto_create: false,
-            fetch_max_bytes: 1_000_000,
-            fetch_max_wait: Duration::from_millis(50),
-            ..ConsumerConfig::default()
-        };
-        ends.retain(|partition, end| state.next.get(partition).unwrap_or(&0) < end);
-        let mut consumer = Consumer::new(worker.connector.clone(), config);
-        consumer.assign(ends.keys().cloned());
-        for (partition, next) in &state.next {
-            consumer.seek(partition, *next);
-        }
         let prefix = key_prefix(&worker.connector_name, self.flow.source());
         let mut decompressor = Decompressor::new();
-        let mut deadline = Instant::now() + PATIENCE;
-        while let Some(behind) = ends.keys().next() {
-            if Instant::now() > deadline {
-                let text = format!(
-                    "{behind} cannot be read to its end. Its leader is unavailable, or a process that was killed has \
-                     left a transaction open, which ends after transaction.timeout.ms."
-                );
-                return Err(ClientError::Timeout(text.into()));
-            }
-            for batches in consumer.poll(Duration::from_millis(200)).await? {
-                let values = Arc::make_mut(&mut state.values);
-                batches.for_each(&mut decompressor, |consumed| {
-                    let key = consumed
-                        .record
-                        .key
-                        .filter(|key| key.starts_with(prefix.as_bytes()));
-                    match (key, consumed.record.value) {
-                        (Some(key), Some(value)) => drop(values.insert(key.into(), value.into())),
-                        (Some(key), None) => drop(values.remove(key)),
-                        (None, _) => {}
-                    }
-                    ControlFlow::Continue(())
-                })?;
-                let partition = batches.partition();
-                state.next.extend(
-                    consumer
-                        .position(partition)
-                        .map(|next| (partition.clone(), next)),
-                );
-                if ends.contains_key(partition) {
-                    deadline = Instant::now() + PATIENCE;
+        let read = state.tail.read_to_end(|_, step| {
+            let Tailed::Batches(batches) = step else {
+                state.values = Values::default();
+                state.read_at = None;
+                return Ok(());
+            };
+            let values = Arc::make_mut(&mut state.values);
+            batches.for_each(&mut decompressor, |consumed| {
+                let record = consumed.record;
+                match (
+                    record.key.filter(|key| key.starts_with(prefix.as_bytes())),
+                    record.value,
+                ) {
+                    (Some(key), Some(value)) => drop(values.insert(key.into(), value.into())),
+                    (Some(key), None) => drop(values.remove(key)),
+                    (None, _) => {}
                 }
-            }
-            ends.retain(|partition, end| {
-                consumer.position(partition).is_none_or(|next| next < *end)
-            });
-        }
-        Ok(())
+                ControlFlow::Continue(())
+            })
+        });
+        read.await.map_err(|failure| match failure.cause_as::<ClientError>() {
+            Some(error) if !error.is_transient() => error.clone(),
+            _ => ClientError::Timeout(format!(
+                "{} cannot be read to its end. A leader is unavailable, or a process that was killed has left a \
+                 transaction open, which ends after transaction.timeout.ms. {failure}",
+                worker.positions.name
+            ).into()),
+        })
     }
 }

@@ -5,7 +5,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use ottla_client::{Admin, ClientError, ErrorCode, Isolation};
+use ottla_client::{Admin, ClientError, ErrorCode, relay::TailOptions};
 use tokio::time::Instant;
 
 use super::{
@@ -29,7 +29,7 @@ pub(super) async fn run(context: &Context, target: &Admin) {
     };
     let mut retry = context.retry(format!("Writing heartbeats to {}", flow.target.name));
     let mut schedule = Schedule::new(Some(settings.interval));
-    let mut turn = (!flow.enabled).then(|| Turn::new(flow, target, settings));
+    let mut turn = (!flow.enabled).then(|| Turn::new(flow, settings));
     let mut writer = None;
     loop {
         schedule.start_interval();
@@ -94,11 +94,18 @@ struct Turn {
 }
 
 impl Turn {
-    fn new(flow: &Flow, target: &Admin, settings: &Heartbeats) -> Self {
-        let (side, topic) = ((&flow.target, target), &settings.topic.name);
-        let reader = Reader::new(flow, side, topic, Isolation::ReadUncommitted);
+    fn new(flow: &Flow, settings: &Heartbeats) -> Self {
+        let options = TailOptions {
+            skips_history: true,
+            ..TailOptions::default()
+        };
         Self {
-            reader: Some(reader.without_history()),
+            reader: Some(Reader::new(
+                flow,
+                &flow.target,
+                &settings.topic.name,
+                options,
+            )),
             interval: settings.interval,
             ours: None,
             theirs: None,

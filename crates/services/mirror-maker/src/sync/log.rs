@@ -1,13 +1,11 @@
 //! Reading and writing partition 0 of an internal topic.
 
-use std::{ops::ControlFlow, time::Duration};
+use std::ops::ControlFlow;
 
 use ottla_client::{
-    Admin, AutoOffsetReset, ClientError, Consumer, ConsumerConfig, Decompressor, Delivery,
-    ErrorCode, Isolation, OffsetSpec, PartitionBatches, ProduceRecord, Producer, ProducerConfig,
-    TopicPartition, admin::OffsetQuery,
+    ClientError, ConsumerConfig, Decompressor, Delivery, ProduceRecord, Producer, ProducerConfig,
+    relay::{BatchFetcher, Failure, TailOptions, Tailed, TopicTail},
 };
-use tokio::time::Instant;
 
 use crate::{
     config::{Flow, Side},
@@ -15,52 +13,35 @@ use crate::{
     retry::LogLimit,
 };
 
-const POLL_LIMIT: Duration = Duration::from_millis(200);
-
 /// A reader that continues where it has stopped.
 #[derive(Debug)]
 pub(super) struct Reader {
     flow: String,
-    admin: Admin,
-    consumer: Consumer,
-    partition: TopicPartition,
-    isolation: Isolation,
-    skips_history: bool,
+    tail: TopicTail,
     limit: LogLimit,
 }
 
 impl Reader {
-    /// A reader at the start of `topic`. `admin` is a client of the cluster `side`.
-    pub(super) fn new(
-        flow: &Flow,
-        (side, admin): (&Side, &Admin),
-        topic: &str,
-        isolation: Isolation,
-    ) -> Self {
+    /// A reader of `topic` in the cluster `side`. `options` choose the isolation level, and where the reading begins.
+    pub(super) fn new(flow: &Flow, side: &Side, topic: &str, options: TailOptions) -> Self {
         let config = ConsumerConfig {
-            auto_offset_reset: AutoOffsetReset::Earliest,
-            isolation,
+            isolation: options.end,
             fetch_min_bytes: 1,
+            rack: String::new(),
             ..side.consumer.config.clone()
         };
-        let partition = TopicPartition::new(topic, 0);
-        let mut consumer = Consumer::new(side.consumer.connector.clone(), config);
-        consumer.assign([partition.clone()]);
+        let fetcher = BatchFetcher::new(side.consumer.connector.clone(), config);
+        let options = TailOptions {
+            is_first_partition_only: true,
+            awaits_topic: true,
+            follows_truncation: true,
+            ..options
+        };
         Self {
             flow: flow.to_string(),
-            admin: admin.clone(),
-            consumer,
-            partition,
-            isolation,
-            skips_history: false,
+            tail: TopicTail::new(fetcher, topic, options),
             limit: LogLimit::default(),
         }
-    }
-
-    /// Skips the records that were written before the first read.
-    pub(super) const fn without_history(mut self) -> Self {
-        self.skips_history = true;
-        self
     }
 
     /// Passes the key, value and remote topic id of each new record to `each`, up to the present end of the partition.
@@ -68,68 +49,32 @@ impl Reader {
     pub(super) async fn read_to_end(
         &mut self,
         mut each: impl FnMut(&[u8], &[u8], RemoteId) -> Result<(), FormatError>,
-    ) -> Result<(), ClientError> {
-        let end = self.end().await?;
-        if std::mem::take(&mut self.skips_history) {
-            self.consumer.seek(&self.partition, end);
-        } else if end == 0 {
-            self.consumer.seek(&self.partition, 0);
-        } else if self.position() > Some(end) {
-            // The topic was truncated, or deleted and created again.
-            self.consumer.seek_to(&self.partition, OffsetSpec::Earliest);
-        }
-        let patience = self.admin.cluster().config().api_timeout;
-        let mut progress = Instant::now();
+    ) -> Result<(), Failure> {
         let mut decompressor = Decompressor::new();
-        while self.position() < Some(end) {
-            if progress.elapsed() > patience {
-                let text = format!("Timed out reading {}.", self.partition);
-                return Err(ClientError::Timeout(text.into()));
+        let read = self.tail.read_to_end(|_, step| {
+            let Tailed::Batches(batches) = step else {
+                return Ok(());
+            };
+            let (mut skipped, mut first) = (0, None);
+            let result = batches.for_each(&mut decompressor, |consumed| {
+                let record = consumed.record;
+                let (key, value) = (record.key, record.value);
+                let id = RemoteId::find(record.headers);
+                if let Err(error) = each(key.unwrap_or_default(), value.unwrap_or_default(), id) {
+                    skipped += 1;
+                    first.get_or_insert((record.offset, error));
+                }
+                ControlFlow::Continue(())
+            });
+            if let Some((offset, error)) = first.filter(|_| self.limit.allows()) {
+                let (flow, partition) = (&self.flow, batches.partition());
+                tracing::warn!(
+                    "[{flow}] Skipped {skipped} unreadable records in {partition}, the first at offset {offset}: {error}"
+                );
             }
-            for batches in self.consumer.poll(POLL_LIMIT).await? {
-                progress = Instant::now();
-                self.read(&batches, &mut decompressor, &mut each)?;
-            }
-        }
-        Ok(())
-    }
-
-    fn position(&self) -> Option<i64> {
-        self.consumer.position(&self.partition)
-    }
-
-    async fn end(&self) -> Result<i64, ClientError> {
-        let query = [(self.partition.clone(), OffsetQuery::Latest)];
-        let mut found = self.admin.partition_offsets(&query, self.isolation).await;
-        let end = found.remove(&self.partition).transpose()?.flatten();
-        let end = end.ok_or_else(|| ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE))?;
-        Ok(end.offset)
-    }
-
-    fn read(
-        &mut self,
-        batches: &PartitionBatches,
-        decompressor: &mut Decompressor,
-        each: &mut impl FnMut(&[u8], &[u8], RemoteId) -> Result<(), FormatError>,
-    ) -> Result<(), ClientError> {
-        let (mut skipped, mut first) = (0, None);
-        let result = batches.for_each(decompressor, |consumed| {
-            let record = consumed.record;
-            let (key, value) = (record.key, record.value);
-            let id = RemoteId::find(record.headers);
-            if let Err(error) = each(key.unwrap_or_default(), value.unwrap_or_default(), id) {
-                skipped += 1;
-                first.get_or_insert((record.offset, error));
-            }
-            ControlFlow::Continue(())
+            result
         });
-        if let Some((offset, error)) = first.filter(|_| self.limit.allows()) {
-            let (flow, partition) = (&self.flow, &self.partition);
-            tracing::warn!(
-                "[{flow}] Skipped {skipped} unreadable records in {partition}, the first at offset {offset}: {error}"
-            );
-        }
-        result
+        read.await
     }
 }
 

@@ -6,11 +6,11 @@ use axum::response::Response;
 use ottla_client::{
     ClientError, ConsumerConfig, ErrorCode, Isolation, TopicPartition,
     admin::OffsetQuery,
-    relay::{BatchFetcher, FetchOutcome, FetchPosition},
+    relay::{BatchFetcher, FetchOutcome, FetchPosition, Retries},
 };
 use parking_lot::Mutex;
 use serde::Deserialize;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::{
     DEFAULT_TIMEOUT, FETCH_BYTES, Feed, IsolationLevel, NEXT_OFFSET, Page, Renderer, TOPIC_ID,
@@ -178,22 +178,20 @@ impl Reader<'_> {
 
     /// Fetches once. The first fetch of a response is repeated after transient errors, such as a change of the leader.
     async fn fetch(&self, is_first: bool) -> Result<FetchOutcome> {
-        let start = Instant::now();
-        loop {
+        let attempt = async || {
             let left = self.deadline.saturating_duration_since(Instant::now());
             let wait = if is_first {
-                left.min(MAX_FETCH_WAIT)
+                MAX_FETCH_WAIT
             } else {
                 Duration::ZERO
             };
-            match self.fetch_once(wait).await {
-                Ok(outcome) => return Ok(outcome),
-                Err(error) if is_first && may_pass(&error) && start.elapsed() < CALL_TIMEOUT => {
-                    sleep(BACKOFF).await
-                }
-                Err(error) => return Err(Refusal::from(error).at(&self.partition, self.offset)),
-            }
-        }
+            self.fetch_once(wait.min(left)).await
+        };
+        let retries = Retries::new(CALL_TIMEOUT, BACKOFF);
+        let fetched = retries
+            .run(|error| is_first && may_pass(error), attempt)
+            .await;
+        fetched.map_err(|error| Refusal::from(error).at(&self.partition, self.offset))
     }
 
     async fn fetch_once(&self, wait: Duration) -> std::result::Result<FetchOutcome, ClientError> {

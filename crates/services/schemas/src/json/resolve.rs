@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
-use referencing::uri;
 use percent_encoding::percent_decode_str;
+use referencing::uri;
 
 use super::{excerpt, tree::Json};
 use crate::{SchemaError, limits};

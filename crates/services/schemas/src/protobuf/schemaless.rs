@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
 use data_encoding::HEXLOWER;
+use serde_json::Value;
 
 use super::binary::{Raw, Reader};
 use crate::{

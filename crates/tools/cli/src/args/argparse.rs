@@ -68,8 +68,10 @@ impl Program {
 
     /// The advice for a person who misplaced or mistyped a name.
     fn remedy(&self, mistake: &Mistake) -> Option<String> {
-        let unknown = mistake.message.strip_prefix("unrecognized arguments: '");
-        let unknown = unknown.and_then(|it| it.split(['\'', '=']).next());
+        let unknown = match &mistake.kind {
+            parse::Kind::Unrecognized(word) => Some(word.as_str()),
+            _ => None,
+        };
         if let Some(command) = mistake.command
             && let Some(misplaced) = self.arguments.iter().find(|it| Some(it.name) == unknown)
         {
@@ -79,10 +81,7 @@ impl Program {
         if let Some(command) = self.commands.iter().find(|it| Some(it.name) == undashed) {
             return Some(format!("Write `{}` without dashes.", command.name));
         }
-        if mistake.message == "too few arguments"
-            && mistake.command.is_none()
-            && !self.commands.is_empty()
-        {
+        if mistake.kind == parse::Kind::MissingCommand {
             let names = Vec::from_iter(self.commands.iter().map(|it| it.name));
             return Some(format!("Add one of the commands: {}", names.join(", ")));
         }

@@ -16,10 +16,7 @@ pub(crate) fn elements(list: &str) -> Vec<&str> {
 
 /// A number as `Integer.parseInt` reads it.
 pub(crate) fn integer(text: &str) -> Result<i32, Exception> {
-    text.parse().map_err(|_| {
-        let message = format!("For input string: \"{text}\"");
-        Exception::new("java.lang.NumberFormatException", message)
-    })
+    text.parse().map_err(|_| Exception::number_format(text))
 }
 
 /// Checks that each address in the value of `option` has a port. The error is in Kafka's words, unless `err` takes plain ones.

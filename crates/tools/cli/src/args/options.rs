@@ -6,7 +6,11 @@ mod parse;
 pub(crate) use help::words;
 pub(crate) use parse::{Given, ParseError, Parsed};
 
-use crate::{io::Sink, java::KAFKA_VERSION, print::report};
+use crate::{
+    io::Sink,
+    java::{KAFKA_VERSION, remedies::NAME_BROKERS},
+    print::report,
+};
 
 /// Whether an option has a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -236,6 +240,14 @@ impl Usage {
     /// Refuses a command line without one of `names`.
     pub(crate) fn require(&self, parsed: &Parsed, names: &[&str], err: &Sink) -> Result<(), i32> {
         match names.iter().find(|name| !parsed.has(name)) {
+            Some(&"bootstrap-server") if err.is_plain() => {
+                report::on_terminal(
+                    err,
+                    "Missing required argument --bootstrap-server",
+                    Some(NAME_BROKERS),
+                );
+                Err(1)
+            }
             Some(name) => {
                 Err(self.refuse(err, format_args!("Missing required argument \"[{name}]\"")))
             }

@@ -10,7 +10,7 @@ use crate::{
         suggest::closest,
         syntax::ACTIONS,
     },
-    print::report::SEE_HELP,
+    java::remedies::SEE_HELP,
 };
 
 /// Fails if the command line `words` has an operand.

@@ -225,10 +225,9 @@ fn of(tool: &str, words: &[String]) -> Option<&'static str> {
 pub(super) fn name_if_refused(
     tool: &str,
     words: &[String],
-    mut io: Io,
+    io: Io,
     run: impl FnOnce(Io) -> i32,
 ) -> i32 {
-    io.err.watch_for_refusals();
     let (out, err) = (io.out.clone(), io.err.clone());
     let code = run(io);
     if (out.has_refusal() || err.has_refusal())

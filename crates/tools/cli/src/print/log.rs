@@ -7,9 +7,9 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
+use jiff::Timestamp;
 use ottla_client::{Notice, Notices};
 use ottla_types::Saturate;
-use jiff::Timestamp;
 
 use crate::{
     io::{Sink, printable},

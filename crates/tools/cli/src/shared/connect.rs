@@ -8,7 +8,7 @@ use super::waiting;
 use crate::{
     args::{options::Parsed, syntax::profile_option},
     io::Sink,
-    java::exception::Exception,
+    java::{exception::Exception, remedies::NAME_BROKERS},
     properties::{self, Unusable, given, keys::Owner},
 };
 
@@ -60,7 +60,10 @@ pub(crate) fn properties_of(file: Option<&str>, err: &Sink) -> Result<Properties
 
 /// An admin client for `--bootstrap-server` or `--bootstrap-controller`, and `--command-config`.
 pub(crate) fn admin_of(parsed: &Parsed, err: &Sink) -> Result<Admin, Exception> {
-    let missing = || Exception::illegal_argument("--bootstrap-server must be specified");
+    let missing = || {
+        Exception::illegal_argument("--bootstrap-server must be specified")
+            .with_remedy(NAME_BROKERS)
+    };
     let bootstrap = match parsed.value("bootstrap-controller")? {
         Some(controllers) => Bootstrap::Controllers(controllers),
         None => Bootstrap::Brokers(parsed.value("bootstrap-server")?.ok_or_else(missing)?),
@@ -76,12 +79,14 @@ pub(crate) fn admin(
     err: &Sink,
 ) -> Result<Admin, Exception> {
     let (Bootstrap::Brokers(list) | Bootstrap::Controllers(list)) = bootstrap;
-    let failed = || match err.is_plain() {
+    let failed = || {
+        match err.is_plain() {
         true => Exception::kafka(format!(
             "There is no usable bootstrap address in {}.",
             Quoted(list)
-        )),
+        )).with_remedy("Give the brokers as HOST:PORT,HOST:PORT, with host names that this machine can resolve."),
         false => Exception::kafka("Failed to create new KafkaAdminClient"),
+    }
     };
     if list.trim().is_empty() {
         return Err(failed());

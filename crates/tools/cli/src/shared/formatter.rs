@@ -271,7 +271,7 @@ fn kind_of(class: &str) -> Result<Kind, Exception> {
         }
         None => class.to_owned(),
     };
-    Err(Exception::new("java.lang.ClassNotFoundException", message))
+    Err(Exception::class_not_found(&message))
 }
 
 /// Columns, joined by the key separator.

@@ -2,8 +2,8 @@
 
 use std::{fs::File, io::Read};
 
-use crate::java::exception::Exception;
 use super::transcoder::Transcoder;
+use crate::java::exception::Exception;
 
 /// The largest input file. A reassignment of a million partitions is about 100 MB.
 const MAX_BYTES: u64 = 256 << 20;

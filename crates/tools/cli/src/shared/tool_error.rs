@@ -10,7 +10,7 @@ use ottla_client::ClientError;
 use crate::{
     args::options::{ParseError, Parsed, Usage},
     io::{Io, Sink, lossy},
-    java::exception::Exception,
+    java::{exception::Exception, remedies::SEE_HELP},
     print::report,
     shared::runtime,
 };
@@ -69,7 +69,9 @@ impl ToolError {
     pub(crate) fn usage(message: impl Into<String>) -> Self {
         Self {
             kind: Kind::Usage,
-            ..Exception::illegal_argument(message).into()
+            ..Exception::illegal_argument(message)
+                .with_remedy(SEE_HELP)
+                .into()
         }
     }
 
@@ -96,7 +98,7 @@ impl ToolError {
     pub(crate) fn unchecked(self) -> Self {
         Self {
             kind: Kind::Thrown,
-            exception: Exception::new("java.lang.RuntimeException", self.exception.to_string()),
+            exception: self.exception.in_runtime(),
             cause: self.cause.or_else(|| Some(Box::new(self.exception))),
         }
     }
@@ -137,13 +139,10 @@ impl ToolError {
     /// Prints the message after `prefix` to `sink`, and unless it is terse, the exception, its cause and an
     /// empty line. Returns the exit code.
     pub(crate) fn report(&self, io: &Io, sink: &Sink, prefix: impl Display) -> i32 {
-        let mut plain = self.exception.clone();
-        if let Some(cause) = &self.cause {
-            plain = Exception::new(
-                &cause.class,
-                cause.text().lines().next().unwrap_or_default(),
-            );
-        }
+        let plain = self
+            .cause
+            .as_ref()
+            .map_or_else(|| self.exception.clone(), |it| it.first_line());
         report::failure(io, &plain, || {
             let exception = &self.exception;
             let mut text = format!("{prefix}{}\n", exception.text());

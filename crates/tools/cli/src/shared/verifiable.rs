@@ -9,7 +9,10 @@ use serde_json::{Value, json};
 use crate::{
     args::argparse::{Group, Matches, Program},
     io::{Io, Sink},
-    java::exception::Exception,
+    java::{
+        exception::{Exception, class_in_words},
+        remedies::SEE_HELP,
+    },
     print::{
         log::{Level, log},
         report,
@@ -61,7 +64,11 @@ pub(crate) fn processing_error(io: &Io, kind: &str, logger: &str, exception: &Ex
 
 /// The error for a value that is not a constant of the Java enum `class`.
 pub(crate) fn no_such_constant(class: &str, value: &str) -> Exception {
-    Exception::illegal_argument(format!("No enum constant {class}.{}", value.to_uppercase()))
+    let value = value.to_uppercase();
+    let kind = class_in_words(class).to_lowercase();
+    Exception::illegal_argument(format!("No enum constant {class}.{value}"))
+        .in_words(format!("{value} is not a valid {kind}."))
+        .with_remedy(SEE_HELP)
 }
 
 /// The properties in the file of `--command-config`, or of its `deprecated` name. The error is the exit code.

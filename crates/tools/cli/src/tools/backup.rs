@@ -11,7 +11,7 @@ use std::{collections::BTreeSet, ffi::OsString, time::Duration};
 
 use clap::{ArgGroup, Args, CommandFactory as _, Parser, Subcommand};
 use ottla_backup::{BackupId, points::Filter};
-use ottla_client::{Admin, Notices};
+use ottla_client::{Admin, Notices, relay::Failure};
 use ottla_tiering::METADATA_TOPIC;
 use ottla_types::{TopicId, text::Escaped};
 
@@ -134,8 +134,8 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     })
 }
 
-fn failure(error: impl std::error::Error) -> Exception {
-    Exception::kafka(error.to_string())
+fn failure(error: impl std::error::Error + Send + Sync + 'static) -> Exception {
+    Failure::of(error).into()
 }
 
 impl Options {

@@ -93,6 +93,7 @@ async fn print(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
             "java.lang.RuntimeException",
             format!("Request METADATA failed on brokers [{}]", nodes.join(", ")),
         )
+        .no_broker()
     };
     if is_hopeless {
         return Err(unreachable());

@@ -2,11 +2,11 @@
 
 mod fit;
 
-use std::{cmp::Reverse, collections::BTreeMap, ffi::OsString, time::Duration};
+use std::{cmp::Reverse, collections::BTreeMap, ffi::OsString};
 
 use clap::{CommandFactory as _, Parser, ValueEnum};
 use ottla_operations::clients::{Client, Connection, Filter, Flow, Listing, Version};
-use ottla_types::text::{Escaped, abridged, joined, size, duration};
+use ottla_types::text::{Escaped, abridged, duration, joined, size};
 use ratatui::crossterm::terminal;
 use serde_json::{Value, json};
 

@@ -7,7 +7,7 @@ mod describe;
 use std::{ffi::OsString, time::Duration};
 
 use clap::{ArgGroup, Args, CommandFactory as _, Parser, value_parser};
-use ottla_client::Connector;
+use ottla_client::{Connector, relay::Failure};
 use ottla_cluster_links::{Settings, Stopped, Switch, Tool};
 use ottla_config::{Properties, patterns::Patterns};
 use ottla_types::text::Escaped;
@@ -219,6 +219,8 @@ impl Arguments {
                 &json.map_err(|it| Exception::kafka(it.to_string()))?,
             );
         }
+        io.err
+            .note_refusal(outcome.as_ref().err().and_then(Failure::code));
         Ok(outcome.map_err(|failure| failure.to_string()))
     }
 

@@ -147,8 +147,9 @@ async fn consume(
             && matches!(ended, Ended::Done)
             && let Err(error) = consumer.commit().await
         {
-            let text = format!("The group's offsets could not be committed. {error}");
-            ended = Ended::Stopped(Exception::new(&error.exception(), text));
+            let failure =
+                Exception::from(error).after("The group's offsets could not be committed. ");
+            ended = Ended::Stopped(failure);
         }
         consumer.close().await;
         ended

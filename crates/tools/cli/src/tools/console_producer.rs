@@ -27,7 +27,21 @@ use retention::Retention;
 use sending::Sending;
 use settings::{Input, Settings};
 
-use crate::{args::{options::{ParseError, Parsed}, syntax::Syntax}, io::{Io, lossy}, java::exception::Exception, print::report, properties::{given, keys::Owner}, shared::{runtime::{self, Signals}, waiting, transcoder::Transcoder}};
+use crate::{
+    args::{
+        options::{ParseError, Parsed},
+        syntax::Syntax,
+    },
+    io::{Io, lossy},
+    java::exception::Exception,
+    print::report,
+    properties::{given, keys::Owner},
+    shared::{
+        runtime::{self, Signals},
+        transcoder::Transcoder,
+        waiting,
+    },
+};
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 

@@ -114,7 +114,5 @@ fn read(path: &Path, shown: &Path) -> Result<Vec<u8>, Exception> {
 fn base_offset(path: &Path) -> Result<i64, Exception> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let digits = name.split('.').next().unwrap_or_default();
-    digits
-        .parse()
-        .map_err(|_| Exception::new(NUMBER_FORMAT, format!("For input string: \"{digits}\"")))
+    digits.parse().map_err(|_| Exception::number_format(digits))
 }

@@ -70,10 +70,7 @@ fn admin_of(parsed: &Parsed, io: &Io) -> Result<Admin, ToolError> {
     let brokers = parsed.value("bootstrap-server")?.map(Bootstrap::Brokers);
     let Some(bootstrap) = controllers.map(Bootstrap::Controllers).or(brokers) else {
         // Both options may be given without a value.
-        let exception = Exception {
-            class: "java.lang.NullPointerException".to_owned(),
-            message: None,
-        };
+        let exception = Exception::bare("java.lang.NullPointerException");
         let cause = Exception::illegal_argument("The bootstrap option needs an address");
         return Err(ToolError::from(exception).caused_by(cause));
     };

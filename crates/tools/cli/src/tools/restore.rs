@@ -70,7 +70,7 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
 }
 
 fn failure(error: ottla_backup::Error) -> Exception {
-    Exception::kafka(error.to_string())
+    error.into()
 }
 
 impl Command<'_> {

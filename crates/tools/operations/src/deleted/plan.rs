@@ -10,7 +10,11 @@ use ottla_protocol::{
     deleted_topics::{Action, PartitionPlan, Undelete},
     saved_offsets::SavedGroup,
 };
-use ottla_types::{PartitionIndex, TopicId, system_topics::{OFFSETS_TOPIC, TRANSACTION_TOPIC}, text::{Escaped, counted, joined, plural, by_count}};
+use ottla_types::{
+    PartitionIndex, TopicId,
+    system_topics::{OFFSETS_TOPIC, TRANSACTION_TOPIC},
+    text::{Escaped, by_count, counted, joined, plural},
+};
 
 use super::{
     DeletedTopic, Listing, Result, Selector, brokers, groups::SavedGroups, listing::not_kept,

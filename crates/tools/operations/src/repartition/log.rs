@@ -5,7 +5,9 @@ use std::{cell::RefCell, ops::ControlFlow, sync::Arc, time::Duration};
 use ottla_client::{
     Admin, ClientError, ClusterMetadata, Compression, ConsumedRecord, ConsumerConfig, Decompressor,
     ErrorCode, Isolation, LeaderEpoch, OffsetSpec, PartitionBatches, TopicPartition,
-    relay::{BatchFetcher, Context as _, Failure, FetchOutcome, PartitionReader, writer::retry_if},
+    relay::{
+        BatchFetcher, Context as _, Failure, FetchOutcome, PartitionReader, writer::patiently,
+    },
 };
 use ottla_records::AnyBatch;
 use ottla_types::{Saturate, TopicId};
@@ -183,7 +185,6 @@ impl<'a> Log<'a> {
     /// Without `max_bytes`, the fetch need not return a batch.
     async fn fetch(&self, index: u32, at: Place, max_bytes: Option<usize>) -> Result<Fetched> {
         let partition = self.partition(index)?;
-        let may_pass = |it: &Failure| it.cause_as().is_some_and(ClientError::is_transient);
         let attempt = async || {
             let fetched = self.fetch_once(partition, at, max_bytes).await;
             if fetched.is_err() {
@@ -191,7 +192,7 @@ impl<'a> Log<'a> {
             }
             fetched
         };
-        let fetched = retry_if(may_pass, attempt).await;
+        let fetched = patiently().run(Failure::is_transient, attempt).await;
         let fetched = fetched.context(format_args!("read {partition} at offset {}", at.offset))?;
         fetched.ok_or_else(|| {
             spoiled(format_args!(

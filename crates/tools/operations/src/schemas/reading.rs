@@ -1,11 +1,9 @@
 //! The ways to read a key or value, and those of them that need no schema.
 
-use std::fmt::Write as _;
-
+use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 use ottla_protocol::{RecordError, group::GroupKey, share::ShareKey, transaction::TransactionKey};
 use ottla_schemas::wire::Guid;
 use serde_json::Value;
-use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 
 use super::{DecodeError, Part};
 
@@ -103,9 +101,7 @@ impl Reading {
                 .to_be_bytes()
                 .into(),
             Self::Uuid => Self::Hex.encode(&Guid::parse(text)?.to_string().replace('-', ""))?,
-            Self::Hex => {
- HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok()?
-            }
+            Self::Hex => HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok()?,
             _ => return None,
         })
     }

@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use ottla_types::{ErrorCode, Saturate, text::{counted, duration}};
+use ottla_types::{
+    ErrorCode, Saturate,
+    text::{counted, duration},
+};
 use tokio::time::Instant;
 
 use super::{
@@ -11,7 +14,20 @@ use super::{
     gate,
     state::{self, Due, Standing, State, has_passed},
 };
-use crate::{Admin, admin::{balance::{BalanceError, Goal, Plan, Run, drained::mark_of, journal::{self, Owner}, planner::Obstacles}, health::Monitor, why::text::{listed, named}}, clock};
+use crate::{
+    Admin,
+    admin::{
+        balance::{
+            BalanceError, Goal, Plan, Run,
+            drained::mark_of,
+            journal::{self, Owner},
+            planner::Obstacles,
+        },
+        health::Monitor,
+        why::text::{listed, named},
+    },
+    clock,
+};
 
 /// The time by which each broker lets the one with the next lower id go first, when none acts.
 const CLAIM_STAGGER: Duration = Duration::from_secs(2);

@@ -4,14 +4,31 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use ottla_types::{ErrorCode, Saturate, TopicPartition, text::{size, counted}};
+use ottla_types::{
+    ErrorCode, TopicPartition,
+    text::{counted, size},
+};
 use tokio::time::{Instant, sleep};
 
 use super::{
     Host, Mode, View, gate,
     state::{self, State},
 };
-use crate::{Admin, admin::{balance::{BalanceError, Damage, Event, Goal, Plan, Run, drained::mark_of, journal::{self, Rate}, run::waves, wave::Reporter}, health::{Health, Monitor}, why::text::listed}, clock};
+use crate::{
+    Admin,
+    admin::{
+        balance::{
+            BalanceError, Damage, Event, Goal, Plan, Run,
+            drained::mark_of,
+            journal::{self, Rate},
+            run::waves,
+            wave::Reporter,
+        },
+        health::{Health, Monitor},
+        why::text::listed,
+    },
+    clock,
+};
 
 /// The time between two looks at the settings and the state during a run.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);

@@ -22,7 +22,13 @@ use std::{
 use ottla_types::{Saturate, extensions::subscriptions, text::duration};
 
 use super::{Mode, View};
-use crate::admin::{balance::{BalanceError, journal::{Owner, parse}}, why::text::{capitalized, named}};
+use crate::admin::{
+    balance::{
+        BalanceError,
+        journal::{Owner, parse},
+    },
+    why::text::{capitalized, named},
+};
 
 /// Name of the subscription.
 pub(super) const NAME: &str = subscriptions::AUTOMATIC_BALANCE;

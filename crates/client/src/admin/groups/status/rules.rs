@@ -2,14 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_types::{TopicPartition, system_topics::PROBE_TOPIC, text::{counted, duration}};
+use ottla_types::{
+    TopicPartition,
+    system_topics::PROBE_TOPIC,
+    text::{counted, duration},
+};
 
 use super::{
     GroupStatus, GroupVerdict,
     facts::{Arrivals, Commits, Deleted, LogFacts, Moves, Unread},
     waiting::{Waiting, deleted, subscribed_topics, waiting},
 };
-use crate::{ClientError, admin::{groups::{GroupLag, GroupState, PartitionLag}, partitions::PartitionResults}};
+use crate::{
+    ClientError,
+    admin::{
+        groups::{GroupLag, GroupState, PartitionLag},
+        partitions::PartitionResults,
+    },
+};
 
 /// The time that a working consumer may need to commit a record, or to restart.
 const MINUTE: i64 = 60_000;

@@ -18,7 +18,17 @@ use super::{
     Monitor, REFRESH_INTERVAL,
     pool::{Address, overdue},
 };
-use crate::{ClientError, ConfigResource, PartitionMetadata, admin::{health::{PartitionState, observations::{Observations, Partition, Topology}}, partitions::{OngoingReassignment, reassignments}}, coordinator::millis};
+use crate::{
+    ClientError, ConfigResource, PartitionMetadata,
+    admin::{
+        health::{
+            PartitionState,
+            observations::{Observations, Partition, Topology},
+        },
+        partitions::{OngoingReassignment, reassignments},
+    },
+    coordinator::millis,
+};
 
 /// The most topics in one request for settings.
 const TOPICS_PER_REQUEST: usize = 1000;

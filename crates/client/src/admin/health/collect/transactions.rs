@@ -10,7 +10,14 @@ use super::{
     Monitor, REFRESH_INTERVAL,
     pool::{address_of, overdue},
 };
-use crate::{Admin, ClientError, admin::{health::observations::{Observations, Transactions}, transactions::{HangingSearch, HangingTransaction, producers::producers}}, clock};
+use crate::{
+    Admin, ClientError,
+    admin::{
+        health::observations::{Observations, Transactions},
+        transactions::{HangingSearch, HangingTransaction, producers::producers},
+    },
+    clock,
+};
 
 /// The time after which a search that found something is repeated, so that an abort shows soon.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);

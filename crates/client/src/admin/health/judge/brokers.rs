@@ -3,7 +3,16 @@
 use ottla_types::text::{Escaped, counted};
 
 use super::{BrokerStates, Report, reason};
-use crate::admin::{health::{BrokerState, Status, observations::{Observations, Progress}}, why::{Cause, Finding, text::{capitalized, named}}};
+use crate::admin::{
+    health::{
+        BrokerState, Status,
+        observations::{Observations, Progress},
+    },
+    why::{
+        Cause, Finding,
+        text::{capitalized, named},
+    },
+};
 
 pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
     let with = |state| {

@@ -2,10 +2,23 @@
 
 use std::collections::BTreeSet;
 
-use ottla_types::text::{Quoted, size, counted};
+use ottla_types::text::{Quoted, counted, size};
 
 use super::{BrokerStates, Report, scrub};
-use crate::{ClientError, admin::{health::{BrokerState, Status, observations::{Observations, too_slow}}, partitions::LogDir, why::{Cause, Finding, text::{listed, named}}}};
+use crate::{
+    ClientError,
+    admin::{
+        health::{
+            BrokerState, Status,
+            observations::{Observations, too_slow},
+        },
+        partitions::LogDir,
+        why::{
+            Cause, Finding,
+            text::{listed, named},
+        },
+    },
+};
 
 /// The free space below which a volume counts as full: about one fetch response. On a small volume it is a 32nd of its size.
 const FULL: i64 = 10 << 20;

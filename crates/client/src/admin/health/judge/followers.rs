@@ -8,7 +8,16 @@ use super::{
     BrokerStates, Report,
     partitions::{names, they_are},
 };
-use crate::{ClientError, admin::{health::{BrokerState, Status, observations::{Observations, Partition, Progress}}, why::{Cause, Finding, text::named}}};
+use crate::{
+    ClientError,
+    admin::{
+        health::{
+            BrokerState, Status,
+            observations::{Observations, Partition, Progress},
+        },
+        why::{Cause, Finding, text::named},
+    },
+};
 
 /// `lacking` has the under-replicated partitions.
 pub(super) fn check(

@@ -1,9 +1,12 @@
 //! The verdict on the committed offsets of groups.
 
-use ottla_types::text::{Quoted, counted, by_count};
+use ottla_types::text::{Quoted, by_count, counted};
 
 use super::Report;
-use crate::admin::{health::{Status, observations::Groups}, why::{Cause, Finding, text::listed}};
+use crate::admin::{
+    health::{Status, observations::Groups},
+    why::{Cause, Finding, text::listed},
+};
 
 pub(super) fn check(report: &mut Report, groups: &Groups) {
     if let Some(error) = &groups.omission {

@@ -2,10 +2,22 @@
 
 use std::collections::BTreeSet;
 
-use ottla_types::{system_topics::{PROBE_TOPIC, is_kafka_internal}, text::{counted, by_count}};
+use ottla_types::{
+    system_topics::{PROBE_TOPIC, is_kafka_internal},
+    text::{by_count, counted},
+};
 
 use super::{BrokerStates, Report, disks::is_full, followers};
-use crate::admin::{health::{PartitionCounts, PartitionState, Status, observations::{Observations, Partition, QuorumView}}, why::{Cause, Finding, text::{enumerated, listed, named}}};
+use crate::admin::{
+    health::{
+        PartitionCounts, PartitionState, Status,
+        observations::{Observations, Partition, QuorumView},
+    },
+    why::{
+        Cause, Finding,
+        text::{enumerated, listed, named},
+    },
+};
 
 pub(super) fn counts(seen: &Observations) -> Option<PartitionCounts> {
     let mut counts = PartitionCounts::default();

@@ -3,7 +3,19 @@
 use ottla_types::{ErrorCode, text::counted};
 
 use super::{Report, reason};
-use crate::{ClientError, admin::{health::{Status, probe::{Outcome, Step}}, why::{Cause, Finding, text::{capitalized, named}}}};
+use crate::{
+    ClientError,
+    admin::{
+        health::{
+            Status,
+            probe::{Outcome, Step},
+        },
+        why::{
+            Cause, Finding,
+            text::{capitalized, named},
+        },
+    },
+};
 
 pub(super) fn check(outcomes: &[Outcome]) -> Report {
     let mut report = Report::default();

@@ -5,7 +5,17 @@ use std::collections::BTreeMap;
 use ottla_types::text::{Escaped, counted, duration};
 
 use super::Report;
-use crate::admin::{cluster::{Quorum, QuorumReplica}, health::{Status, Voters, observations::{Observations, Progress, QuorumView, majority}}, why::{Cause, Finding, text::{enumerated, named}}};
+use crate::admin::{
+    cluster::{Quorum, QuorumReplica},
+    health::{
+        Status, Voters,
+        observations::{Observations, Progress, QuorumView, majority},
+    },
+    why::{
+        Cause, Finding,
+        text::{enumerated, named},
+    },
+};
 
 const SHOW_VOTERS: &str = "metadata-quorum {connection} describe --replication";
 

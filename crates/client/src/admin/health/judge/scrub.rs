@@ -4,10 +4,21 @@
 
 use std::collections::BTreeSet;
 
-use ottla_types::{loss::cause, system_topics::OFFSETS_TOPIC, text::{Escaped, utc, counted, duration}};
+use ottla_types::{
+    loss::cause,
+    system_topics::OFFSETS_TOPIC,
+    text::{Escaped, counted, duration, utc},
+};
 
 use super::Report;
-use crate::admin::{health::{Status, observations::Observations}, scrub::{ScrubCounts, ScrubReport}, why::{Cause, Finding, text::{capitalized, listed, named}}};
+use crate::admin::{
+    health::{Status, observations::Observations},
+    scrub::{ScrubCounts, ScrubReport},
+    why::{
+        Cause, Finding,
+        text::{capitalized, listed, named},
+    },
+};
 
 const PROCEDURE: &str = "docs/operate/disks.md#damaged-records";
 

@@ -8,7 +8,13 @@ use ottla_protocol::health_report::{HealthReport, Problem, Severity};
 use ottla_types::text::{Escaped, counted, duration};
 
 use super::Report;
-use crate::admin::{health::{Status, observations::Observations}, why::{Cause, Finding, text::{capitalized, named}}};
+use crate::admin::{
+    health::{Status, observations::Observations},
+    why::{
+        Cause, Finding,
+        text::{capitalized, named},
+    },
+};
 
 /// The largest harmless difference between clocks. It exceeds the time that a broker can get for its answer.
 const MAX_SKEW: Duration = Duration::from_secs(600);

@@ -2,10 +2,17 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use ottla_types::{Saturate, text::{Escaped, size, counted, duration}};
+use ottla_types::text::{Escaped, counted, duration, size};
 
 use super::{BrokerStates, Report};
-use crate::admin::{health::{PartitionState, Status, observations::Observations}, tiering::{METADATA_TOPIC, PartitionReport, TieringReport}, why::{Cause, Finding, text::{capitalized, listed, named}}};
+use crate::admin::{
+    health::{PartitionState, Status, observations::Observations},
+    tiering::{METADATA_TOPIC, PartitionReport, TieringReport},
+    why::{
+        Cause, Finding,
+        text::{capitalized, listed, named},
+    },
+};
 
 /// The time for which calls may fail before it counts. Stores refuse single requests in normal operation.
 const FAILURE_LIMIT: Duration = Duration::from_secs(10);
@@ -267,7 +274,10 @@ fn check_uploads(report: &mut Report, seen: &Observations, reports: &Reports<'_>
     let mut text = format!("{}.", capitalized(&brief));
     if let Some(lag) = overdue.first().and_then(|it| it.upload_lag) {
         let names = listed(overdue.iter().take(5).map(|it| name(it)));
-        text += &format!(" Records have waited for up to {} in {names}.", duration(lag));
+        text += &format!(
+            " Records have waited for up to {} in {names}.",
+            duration(lag)
+        );
     }
     text += " They are only on the brokers' disks, so a restore would lack them.";
     let mut damaged = ids

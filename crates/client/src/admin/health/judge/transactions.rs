@@ -2,10 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use ottla_types::text::{counted, duration, by_count};
+use ottla_types::text::{by_count, counted, duration};
 
 use super::Report;
-use crate::admin::{health::{Status, observations::Observations}, why::{Cause, Finding, text::listed}};
+use crate::admin::{
+    health::{Status, observations::Observations},
+    why::{Cause, Finding, text::listed},
+};
 
 pub(super) fn check(seen: &Observations) -> Report {
     let search = &seen.transactions;

@@ -2,10 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_types::{ErrorCode, TopicPartition, text::{Escaped, Quoted, counted, duration}};
+use ottla_types::{
+    ErrorCode, TopicPartition,
+    text::{Escaped, Quoted, counted, duration},
+};
 
 use super::{Facts, progress::Progress};
-use crate::admin::{groups::{GroupKind, GroupMember, GroupState, PartitionLag, Waiting}, quotas::{EntityType, Quotas}, transactions::ProducerState, why::{Cause, Diagnosis, Finding, text::listed}};
+use crate::admin::{
+    groups::{GroupKind, GroupMember, GroupState, PartitionLag, Waiting},
+    quotas::{EntityType, Quotas},
+    transactions::ProducerState,
+    why::{Cause, Diagnosis, Finding, text::listed},
+};
 
 /// The seconds in which a working consumer is expected to commit. Kafka Streams commits every 30 by default.
 const LONG_WATCH: f64 = 35.0;

@@ -2,7 +2,10 @@
 
 use ottla_types::text::{Quoted, counted};
 
-use crate::admin::{groups::GroupLag, why::{Cause, Diagnosis, Finding}};
+use crate::admin::{
+    groups::GroupLag,
+    why::{Cause, Diagnosis, Finding},
+};
 
 pub(super) fn explain(lag: &GroupLag) -> Diagnosis {
     let (group, id) = (&lag.group, Quoted(&lag.group.id));

@@ -6,9 +6,21 @@ use ottla_protocol::{
     messages::ListOffsetsResponse,
     share_waits::{self, ShareWaits},
 };
-use ottla_types::{TopicPartition, text::{Quoted, counted}};
+use ottla_types::{
+    TopicPartition,
+    text::{Quoted, counted},
+};
 
-use crate::{Admin, ClientError, Connection, Isolation, admin::{OffsetQuery, groups::{GroupKind, GroupLag}, offsets::{LIST_OFFSETS, request}, partitions::leaders::Answers, why::diagnosis::{Cause, Diagnosis, Finding, Skipped}}};
+use crate::{
+    Admin, ClientError, Connection, Isolation,
+    admin::{
+        OffsetQuery,
+        groups::{GroupKind, GroupLag},
+        offsets::{LIST_OFFSETS, request},
+        partitions::leaders::Answers,
+        why::diagnosis::{Cause, Diagnosis, Finding, Skipped},
+    },
+};
 
 /// The waiting records in each partition.
 pub(super) type Waits = Vec<(TopicPartition, ShareWaits)>;

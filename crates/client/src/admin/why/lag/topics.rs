@@ -2,9 +2,19 @@
 
 use std::collections::BTreeSet;
 
-use ottla_types::{ErrorCode, text::{Quoted, counted}};
+use ottla_types::{
+    ErrorCode,
+    text::{Quoted, counted},
+};
 
-use crate::{Admin, ClientError, ConfigResource, admin::{coordinator_topics::CoordinatorTopic, groups::GroupDescription, why::{Cause, Finding, diagnosis::Skipped, text::named}}};
+use crate::{
+    Admin, ClientError, ConfigResource,
+    admin::{
+        coordinator_topics::CoordinatorTopic,
+        groups::GroupDescription,
+        why::{Cause, Finding, diagnosis::Skipped, text::named},
+    },
+};
 
 const NAME: &str = "errors.deadletterqueue.topic.name";
 const PREFIX: &str = "errors.deadletterqueue.topic.name.prefix";

@@ -2,10 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use ottla_types::{TopicPartition, text::{size, counted}};
+use ottla_types::{
+    TopicPartition,
+    text::{counted, size},
+};
 
 use super::{Directories, Facts};
-use crate::{ConfigResource, PartitionMetadata, admin::{health::{Check, Health, Status}, why::{Cause, Diagnosis, Finding, text::listed}}};
+use crate::{
+    ConfigResource, PartitionMetadata,
+    admin::{
+        health::{Check, Health, Status},
+        why::{Cause, Diagnosis, Finding, text::listed},
+    },
+};
 
 /// The findings of a health check that say nothing about replication, or that the followers' progress replaces.
 const LEFT_OUT: [Cause; 16] = [

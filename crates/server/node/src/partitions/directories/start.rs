@@ -22,7 +22,10 @@ use ottla_storage::{
     fs::FileSystem,
     journal::{Journal, JournalConfig},
 };
-use ottla_types::{BrokerEpoch, Saturate, TopicPartition, WallMs, text::{counted, by_count}};
+use ottla_types::{
+    BrokerEpoch, Saturate, TopicPartition, WallMs,
+    text::{by_count, counted},
+};
 use parking_lot::Mutex;
 use tracing::warn;
 

@@ -15,7 +15,10 @@ use ottla_storage::directory::{
     DirectoryError as StorageDirectoryError,
     inventory::{UNCONFIRMED, is_unconfirmed, mark_unconfirmed},
 };
-use ottla_types::{Uuid, text::{counted, by_count}};
+use ottla_types::{
+    Uuid,
+    text::{by_count, counted},
+};
 use tracing::{error, warn};
 
 use super::{

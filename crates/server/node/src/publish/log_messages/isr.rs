@@ -6,7 +6,10 @@ use ottla_metadata::{
     Image,
     state::{Partition as PartitionRecord, TopicChanges},
 };
-use ottla_types::{BrokerId, Saturate, text::{counted, by_count}};
+use ottla_types::{
+    BrokerId, Saturate,
+    text::{by_count, counted},
+};
 use tracing::{info, warn};
 
 use crate::{node::Node, support::Summary};

@@ -6,7 +6,7 @@ use ottla_client::{
     Admin, ClusterMetadata, Isolation, OffsetSpec, TopicPartition,
     admin::transactions::TransactionFilter,
 };
-use ottla_types::{Saturate, text::{Escaped, duration}};
+use ottla_types::text::{Escaped, duration};
 
 use super::Promotion;
 use crate::{Context as _, Failure, Tool, tool::glance};
@@ -92,7 +92,7 @@ impl Tool<'_> {
         } in shown
         {
             let details = producer.map(|(time, id)| {
-                let age = duration((self.clock)().saturating_sub(time).saturate());
+                let age = duration((self.clock)().saturating_sub(time).max(0));
                 let name = ids.get(&id).map_or_else(
                     || format!("producer {id}"),
                     |it| format!("transactional id {}", Escaped(it)),

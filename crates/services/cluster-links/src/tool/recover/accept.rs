@@ -3,12 +3,16 @@
 use std::ops::Range;
 
 use ottla_client::{
-    Admin, ClientError, ErrorCode, Isolation, OffsetSpec, TopicPartition,
+    Admin, ErrorCode, Isolation, OffsetSpec, TopicPartition,
     admin::OffsetQuery,
-    relay::{PartitionReader, writer::retry_if},
+    relay::{PartitionReader, writer::patiently},
 };
 use ottla_records::AnyBatch;
-use ottla_types::{Saturate, loss::Loss, text::{counted, by_count}};
+use ottla_types::{
+    Saturate,
+    loss::Loss,
+    text::{by_count, counted},
+};
 
 use crate::{
     Cause, Context as _, Failure, PartitionStatus, TopicStatus,
@@ -82,9 +86,8 @@ impl Tool<'_> {
                 .push(binding.fact(Fact::CaughtUp(status.index), accepted));
             plan.losses.push((name.clone(), end..Loss::UNKNOWN_END.0));
         } else {
-            let may_pass = |it: &Failure| it.cause_as().is_some_and(ClientError::is_transient);
             let search = async || to_skip(source, (&name, status), (problem.cause, end)).await;
-            let skipped = retry_if(may_pass, search).await;
+            let skipped = patiently().run(Failure::is_transient, search).await;
             let skipped =
                 skipped.context(format_args!("find the offset at which {name} can continue"))?;
             self.say(format_args!(

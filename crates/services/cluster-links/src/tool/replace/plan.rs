@@ -6,7 +6,7 @@ use std::{
 };
 
 use ottla_client::{ErrorCode, OffsetSpec};
-use ottla_types::text::{counted, by_count};
+use ottla_types::text::{by_count, counted};
 
 use super::{Origin, Replaced};
 use crate::{

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_client::{Admin, ErrorCode, Isolation, TopicPartition};
+use ottla_client::{Admin, ErrorCode, Isolation, TopicPartition, relay::TailOptions};
 
 use crate::{
     config::{Checkpoints, Location, OffsetSyncs},
@@ -31,11 +31,15 @@ impl<'a> SyncStore<'a> {
             Location::Source => &shared.source,
             Location::Target => &shared.target,
         };
-        let side = (flow.side(settings.location), admin);
+        let side = flow.side(settings.location);
+        let options = TailOptions {
+            end: Isolation::ReadCommitted,
+            ..TailOptions::default()
+        };
         Self {
             settings,
             admin,
-            reader: Reader::new(flow, side, &settings.topic.name, Isolation::ReadCommitted),
+            reader: Reader::new(flow, side, &settings.topic.name, options),
             topics: BTreeMap::new(),
             none: Syncs::default(),
         }
@@ -81,12 +85,17 @@ pub(super) struct CheckpointStore<'a> {
 impl<'a> CheckpointStore<'a> {
     pub(super) fn new(shared: &'a Shared, settings: &'a Checkpoints) -> Self {
         let flow = &shared.context.flow;
-        let (side, topic) = ((&flow.target, &shared.target), &settings.topic.name);
+        let topic = &settings.topic.name;
         Self {
             shared,
             settings,
             // Apache's `RemoteClusterUtils` also sees uncommitted records.
-            reader: Some(Reader::new(flow, side, topic, Isolation::ReadUncommitted)),
+            reader: Some(Reader::new(
+                flow,
+                &flow.target,
+                topic,
+                TailOptions::default(),
+            )),
             groups: BTreeMap::new(),
         }
     }

@@ -24,6 +24,16 @@ pub(crate) struct Mistake {
     pub(crate) message: String,
     /// Known names that resemble an unknown one.
     pub(super) suggestions: Vec<&'static str>,
+    pub(super) kind: Kind,
+}
+
+/// The mistakes that have a remedy of their own.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// An unknown word, without its value.
+    Unrecognized(String),
+    MissingCommand,
+    Other,
 }
 
 impl Mistake {
@@ -32,6 +42,15 @@ impl Mistake {
             command,
             message,
             suggestions: Vec::new(),
+            kind: Kind::Other,
+        }
+    }
+
+    fn unrecognized(command: Option<&'static Command>, words: &str) -> Self {
+        let name = words.split('=').next().unwrap_or_default();
+        Self {
+            kind: Kind::Unrecognized(name.to_owned()),
+            ..Self::new(command, format!("unrecognized arguments: '{words}'"))
         }
     }
 }
@@ -108,7 +127,7 @@ impl<'a> Parser<'a> {
                 break;
             } else {
                 let rest = self.rest.join(" ");
-                return Err(self.mistake(format!("unrecognized arguments: '{rest}'")));
+                return Err(Stop::Mistake(Mistake::unrecognized(self.command, &rest)));
             }
         }
         match positional {
@@ -256,7 +275,10 @@ impl<'a> Parser<'a> {
 
     fn enter_command(&mut self) -> Result<(), Stop> {
         let Some((word, rest)) = self.rest.split_first() else {
-            return Err(self.mistake("too few arguments".to_owned()));
+            return Err(Stop::Mistake(Mistake {
+                kind: Kind::MissingCommand,
+                ..Mistake::new(self.command, "too few arguments".to_owned())
+            }));
         };
         let commands = self.program.commands;
         let named = |name: &str| commands.iter().find(|command| command.name == name);
@@ -270,6 +292,7 @@ impl<'a> Parser<'a> {
             let choices = names.join("', '");
             return Err(Stop::Mistake(Mistake {
                 command: None,
+                kind: Kind::Other,
                 message: format!("invalid choice: '{word}' (choose from '{choices}')"),
                 suggestions: suggest::closest(word, names),
             }));
@@ -297,8 +320,7 @@ impl<'a> Parser<'a> {
     }
 
     fn unknown_option(&self, word: &str) -> Stop {
-        let message = format!("unrecognized arguments: '{word}'");
-        let mut mistake = Mistake::new(self.command, message);
+        let mut mistake = Mistake::unrecognized(self.command, word);
         let typed = word.trim_start_matches('-');
         if typed.chars().count() > 1 {
             let options = self.known.iter().filter(|it| !it.is_positional());

@@ -1,4 +1,5 @@
 use super::*;
+use crate::java::remedies::SEE_HELP;
 
 const PAYLOAD: Group = Group::exclusive().required();
 const FLAT: Program = Program::new("flat", "").arguments(&[
@@ -103,7 +104,7 @@ fn a_terminal_gets_one_error_and_a_remedy() {
     for (line, remedy) in [
         ("descibe", "Did you mean describe?"),
         ("describe --server a", "Put --server before `describe`."),
-        ("describe more", report::SEE_HELP),
+        ("describe more", SEE_HELP),
     ] {
         let (io, captured) = crate::io::Io::captured(b"");
         let words: Vec<_> = line.split(' ').map(str::to_owned).collect();

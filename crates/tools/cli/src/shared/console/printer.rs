@@ -150,10 +150,9 @@ impl<'a> Printer<'a> {
         let code = match ended {
             Ended::Done | Ended::Failed(_) => 0,
             Ended::Idle if self.io.err.is_plain() => 0,
-            Ended::Idle => terminate(&Exception {
-                class: "org.apache.kafka.common.errors.TimeoutException".to_owned(),
-                message: None,
-            }),
+            Ended::Idle => terminate(&Exception::bare(
+                "org.apache.kafka.common.errors.TimeoutException",
+            )),
             Ended::Signal(code) => *code,
             Ended::Stopped(exception) => {
                 report::failure(self.io, exception, || terminate(exception))

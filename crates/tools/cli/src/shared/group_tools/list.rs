@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use ottla_client::{
-    Admin, ClientError,
+    Admin, Awaited, ClientError,
     admin::groups::{GroupFilter, GroupKind, GroupListing, GroupResults, GroupState},
 };
 
 use super::{
     json,
-    session::{Failure, Session, in_runtime, is_not_found},
+    session::{Failure, Session, is_not_found},
     table::{self, Width},
 };
 use crate::{
@@ -35,8 +35,8 @@ pub(crate) async fn listings(
         .list_groups(filter)
         .await
         .map_err(|error| match error {
-            ClientError::Timeout(text) if text.ends_with("findAllBrokers") => {
-                Exception::kafka("Failed to find brokers to send ListGroups")
+            ClientError::Timeout(timeout) if timeout.awaited() == Awaited::Broker => {
+                Exception::kafka("Failed to find brokers to send ListGroups").no_broker()
             }
             error => error.into(),
         })?;
@@ -63,7 +63,7 @@ pub(crate) async fn all(
     kind: GroupKind,
 ) -> Result<Vec<GroupListing>, Failure> {
     let groups = listings(&session.admin, &filter_of(kind), &session.io.err).await;
-    let groups = groups.map_err(|error| in_runtime(&error.in_execution()))?;
+    let groups = groups.map_err(|error| error.in_execution().in_runtime())?;
     if session.has("all-groups")
         && !session.has("describe")
         && let Err(error) = session.admin.check_group_coordinators().await

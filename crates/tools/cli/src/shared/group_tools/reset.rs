@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use super::{
     checks::{TARGETS, names},
     offsets_file::{self, Lines, OffsetsFile},
-    session::{Failure, Session, executed, in_runtime, is_not_found},
+    session::{Failure, Session, executed, is_not_found},
     table::{self, WIDTH, Width, length},
     time, topics,
 };
@@ -109,7 +109,7 @@ impl<'a> Resets<'a> {
                 ))?;
                 Ok(false)
             }
-            Err(error) if !is_not_found(error) => Err(in_runtime(&executed(error.clone())).into()),
+            Err(error) if !is_not_found(error) => Err(executed(error.clone()).in_runtime().into()),
             _ => Ok(true),
         }
     }
@@ -244,7 +244,7 @@ impl<'a> Resets<'a> {
         if self.file.is_none() {
             let file = offsets_file::read_with_lines(path, self.is_single_group().then_some(group));
             self.file = Some(file.map_err(|failure| match failure {
-                Failure::Thrown(exception) => in_runtime(&exception).into(),
+                Failure::Thrown(exception) => exception.in_runtime().into(),
                 failure => failure,
             })?);
         }
@@ -475,7 +475,7 @@ pub(crate) async fn committed(
 ) -> Result<Vec<TopicPartition>, Failure> {
     let results = session.admin.group_offsets(&[group.to_owned()]).await;
     let offsets: Result<Vec<_>, _> = results.into_values().collect();
-    let offsets = offsets.map_err(|error| in_runtime(&executed(error)))?;
+    let offsets = offsets.map_err(|error| executed(error).in_runtime())?;
     Ok(partition_order(
         offsets.into_iter().flatten().map(|it| it.0),
     ))
@@ -538,7 +538,7 @@ fn target(session: &Session<'_>) -> Result<ResetTarget, Failure> {
     } else if let Some(text) = parsed.values("to-datetime").first() {
         or_own_time(
             "to-datetime",
-            time::datetime(text).map_err(|error| in_runtime(&error)),
+            time::datetime(text).map_err(|error| error.in_runtime()),
         )?
     } else if let Some(text) = parsed.value("by-duration")? {
         or_own_time("by-duration", time::ago(text))?

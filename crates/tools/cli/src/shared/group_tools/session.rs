@@ -60,7 +60,7 @@ impl From<ResetError> for Failure {
     fn from(error: ResetError) -> Self {
         let message = error.to_string();
         let code = match error {
-            ResetError::Client(error) => return in_runtime(&executed(error)).into(),
+            ResetError::Client(error) => return executed(error).in_runtime().into(),
             ResetError::UnknownPartitions(_) => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
             ResetError::NoLeader(_) => ErrorCode::LEADER_NOT_AVAILABLE,
             _ => return Self::Usage(message),
@@ -72,11 +72,6 @@ impl From<ResetError> for Failure {
 /// A failed admin call, as the `ExecutionException` that reaches Apache Kafka's tool.
 pub(crate) fn executed(error: ClientError) -> Exception {
     Exception::from(error).in_execution()
-}
-
-/// `cause` inside a `RuntimeException`, with which Apache Kafka's tools pass checked exceptions on.
-pub(crate) fn in_runtime(cause: &Exception) -> Exception {
-    Exception::new("java.lang.RuntimeException", cause.to_string())
 }
 
 /// Whether `error` says that a group does not exist, or is of another kind.
@@ -158,7 +153,7 @@ impl<'a> Session<'a> {
         let properties = connect::properties_of(parsed.value("command-config")?, &io.err);
         let mut properties = properties.map_err(|error| match error.class.as_str() {
             class if class.starts_with("java.io.") || class.starts_with("java.nio.") => {
-                in_runtime(&error)
+                error.in_runtime()
             }
             _ => error,
         })?;

@@ -1,8 +1,8 @@
 //! The values of `--to-datetime` and `--by-duration`.
 
 use jiff::{Timestamp, civil::DateTime, tz::Offset};
-use regex::{Captures, Regex};
 use ottla_types::java::duration_ms;
+use regex::{Captures, Regex};
 
 use crate::java::exception::Exception;
 

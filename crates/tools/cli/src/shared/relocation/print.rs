@@ -57,12 +57,7 @@ pub(super) fn plan(plan: &Plan) -> String {
 fn catalogue_row(sizes: &[u64]) -> Option<[String; 4]> {
     let bytes = sizes.iter().copied().reduce(u64::saturating_add)?;
     let name = format!("{METADATA_TOPIC}, {}", counted(sizes.len(), "partition"));
-    Some([
-        name,
-        "-".to_owned(),
-        "-".to_owned(),
-        size(bytes),
-    ])
+    Some([name, "-".to_owned(), "-".to_owned(), size(bytes)])
 }
 
 /// The load of each broker, as `before -> after` where it changes.

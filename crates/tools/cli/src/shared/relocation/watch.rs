@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use indicatif::ProgressBar;
 use ottla_client::admin::balance::{Event, Progress};
-use ottla_types::text::{counted, size, by_count};
+use ottla_types::text::{by_count, counted, size};
 use tokio::time::Instant;
 
 use crate::{

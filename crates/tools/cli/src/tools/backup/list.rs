@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use ottla_backup::points::{self, PointMark, RestorePoint, Stored};
-use ottla_types::text::{Escaped, counted, joined, utc_millis, size};
+use ottla_types::text::{Escaped, counted, joined, size, utc_millis};
 use serde_json::{Value, json};
 
 use super::{FAILED, Options, failure};

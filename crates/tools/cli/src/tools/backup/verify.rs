@@ -1,7 +1,7 @@
 //! `ottla backup verify`
 
 use ottla_backup::points::Verification;
-use ottla_types::text::{Escaped, counted, joined, utc_millis, size};
+use ottla_types::text::{Escaped, counted, joined, size, utc_millis};
 use serde_json::json;
 
 use super::{FAILED, INCOMPLETE, Options, failure, list};

@@ -3,7 +3,7 @@
 use ottla_client::Admin;
 use ottla_cluster_links::{LinkStatus, State, TopicStatus};
 use ottla_config::patterns::Patterns;
-use ottla_types::text::{Escaped, abridged, counted, joined, duration};
+use ottla_types::text::{Escaped, abridged, counted, duration, joined};
 
 use crate::{
     io::{Io, Sink},

@@ -6,8 +6,18 @@ use std::{
     os::fd::AsFd as _,
 };
 
-use super::{json, lines::{self, Lines}, retention::Retention, sending::{json_record, refuse_nul, unicode, unreadable}, settings::{Input, Settings}};
-use crate::{io::Sink, java::exception::Exception, shared::{waiting, transcoder::Transcoder}};
+use super::{
+    json,
+    lines::{self, Lines},
+    retention::Retention,
+    sending::{json_record, refuse_nul, unicode, unreadable},
+    settings::{Input, Settings},
+};
+use crate::{
+    io::Sink,
+    java::exception::Exception,
+    shared::{transcoder::Transcoder, waiting},
+};
 
 /// Returns whether the topic has to be created.
 pub(super) async fn check(

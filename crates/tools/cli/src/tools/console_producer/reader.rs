@@ -100,7 +100,7 @@ impl LineReader {
         }
         let format = SCHEMA_READERS.iter().find(|(known, _)| *known == class);
         if class != DEFAULT_READER && format.is_none() {
-            return Err(Exception::new("java.lang.ClassNotFoundException", class).into());
+            return Err(Exception::class_not_found(class).into());
         }
         Ok((properties, format.map(|(_, format)| *format)))
     }

@@ -2,12 +2,22 @@
 
 use std::{cell::Cell, io, time::Duration};
 
-use ottla_client::{ClientError, FailedRecord, ProduceRecord, Producer};
+use ottla_client::{Awaited, ClientError, FailedRecord, ProduceRecord, Producer};
 use ottla_operations::schemas::Part;
 use ottla_records::Header;
 use tokio::time::sleep;
 
-use super::{encoding::Encoder, failures, json::{self, JsonRecord}, lines::{self, Lines}, load::{Load, is_refusal}, quote, reader::LineReader, retention::Retention, settings::{Input, Settings}};
+use super::{
+    encoding::Encoder,
+    failures,
+    json::{self, JsonRecord},
+    lines::{self, Lines},
+    load::{Load, is_refusal},
+    quote,
+    reader::LineReader,
+    retention::Retention,
+    settings::{Input, Settings},
+};
 use crate::{io::Sink, java::exception::Exception};
 
 const SERIALIZATION: &str = "org.apache.kafka.common.errors.SerializationException";
@@ -184,7 +194,7 @@ impl Sending<'_> {
         self.is_blocked.set(false);
         match (sent, self.load) {
             // The partition was not found, and each further line would wait as long.
-            (Err(error @ ClientError::Timeout(_)), _)
+            (Err(ClientError::Timeout(timeout)), _)
                 if record.partition.is_some() && !self.settings.sync =>
             {
                 let option = if self.settings.partition.is_some() {
@@ -192,11 +202,11 @@ impl Sending<'_> {
                 } else {
                     "--keep-partitions"
                 };
-                return Err(match error.to_string() {
-                    text if text.starts_with("Partition ") => Exception::kafka(format!(
-                        "{text} Add partitions to the topic, or leave out {option}."
+                return Err(match timeout.awaited() {
+                    Awaited::Partition => Exception::kafka(format!(
+                        "{timeout} Add partitions to the topic, or leave out {option}."
                     )),
-                    _ => error.into(),
+                    _ => ClientError::Timeout(timeout).into(),
                 });
             }
             (Err(error), Some(_)) if !is_refusal(&error) => return Err(error.into()),

@@ -16,7 +16,7 @@ use crate::{
     shared::group_tools::{
         json,
         list::{all_found, selected},
-        session::{Failure, Session, executed, in_runtime},
+        session::{Failure, Session, executed},
         table::{self, Width, assignment, cell, coordinator},
     },
 };
@@ -46,7 +46,7 @@ pub(super) async fn describe(session: &Session<'_>) -> Result<(), Failure> {
     let positions = lags.iter().flat_map(|lag| lag.partitions.values());
     let mut errors = positions.filter_map(|position| position.error.as_ref());
     if let Some(error) = errors.find(|it| it.code() != Some(ErrorCode::LEADER_NOT_AVAILABLE)) {
-        return Err(in_runtime(&executed(error.clone())).into());
+        return Err(executed(error.clone()).in_runtime().into());
     }
     for lag in &lags {
         if remark(session, &lag.group)? && !lag.partitions.is_empty() {

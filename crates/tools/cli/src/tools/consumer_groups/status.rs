@@ -2,7 +2,10 @@
 
 use std::cmp::Reverse;
 
-use ottla_client::admin::groups::{GroupFilter, GroupStatus, GroupVerdict};
+use ottla_client::{
+    admin::groups::{GroupFilter, GroupStatus, GroupVerdict},
+    relay,
+};
 use ottla_types::text::{Quoted, counted};
 use serde_json::{Value, json};
 
@@ -75,7 +78,7 @@ pub(super) async fn list(session: &Session<'_>) -> Result<(), Failure> {
     }
     // An empty list must not pass for an all-clear while a coordinator is offline.
     let complete = admin.check_group_coordinators().await;
-    complete.map_err(|error| Failure::Terse(Exception::kafka(error.to_string())))
+    complete.map_err(|error| Failure::Terse(relay::Failure::of(error).into()))
 }
 
 fn document((id, verdict): &(String, GroupVerdict)) -> Value {

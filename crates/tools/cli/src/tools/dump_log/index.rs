@@ -53,10 +53,7 @@ pub(super) fn dump_offsets(
         }
         let slice = slice(&log_path, &log, entry.position, limit)?;
         let Some(batch) = Walk::new(slice, 0).next(&log_path)? else {
-            return Err(Exception {
-                class: "java.util.NoSuchElementException".to_owned(),
-                message: None,
-            });
+            return Err(Exception::bare("java.util.NoSuchElementException"));
         };
         let found = batch.header().last_offset().0;
         if found != entry.offset {

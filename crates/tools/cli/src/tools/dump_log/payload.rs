@@ -107,10 +107,7 @@ impl Class {
     }
 
     fn text(self, bytes: &[u8]) -> Result<String, Exception> {
-        let underflow = || Exception {
-            class: "java.nio.BufferUnderflowException".to_owned(),
-            message: None,
-        };
+        let underflow = || Exception::bare("java.nio.BufferUnderflowException");
         match self {
             Self::String => Ok(ottla_wire::text(bytes).into_owned()),
             Self::Integer => {

@@ -131,6 +131,6 @@ async fn create(admin: &Admin, topic: &str, out: &Sink) -> Result<(), Exception>
     created.map_err(|error| {
         out.line(format_args!("Creation of topic {topic} failed"));
         let cause = Exception::from(error).in_execution();
-        Exception::new("java.lang.RuntimeException", cause.to_string())
+        cause.in_runtime()
     })
 }

@@ -4,7 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use ottla_client::{AlterConfig, ClientError, ConfigResource, ErrorCode};
-use ottla_types::{LeaderEpoch, Offset, PartitionIndex, Uuid, WallMs, loss::{Loss, cause}, text::{Escaped, by_count}};
+use ottla_types::{
+    LeaderEpoch, Offset, PartitionIndex, Uuid, WallMs,
+    loss::{Loss, cause},
+    text::{Escaped, by_count},
+};
 use serde_json::{Value, json};
 
 use crate::{

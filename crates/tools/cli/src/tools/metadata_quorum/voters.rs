@@ -86,10 +86,7 @@ fn invalid_file(reason: &str) -> ToolError {
 fn node_id(properties: &Properties) -> Result<i32, ToolError> {
     let text = properties.get("node.id");
     let text = text.ok_or_else(|| invalid_file("node.id not found in configuration file"))?;
-    let id = text.parse().map_err(|_| {
-        let message = format!("For input string: \"{text}\"");
-        Exception::new("java.lang.NumberFormatException", message)
-    })?;
+    let id = text.parse().map_err(|_| Exception::number_format(text))?;
     if id < 0 {
         return Err(invalid_file("node.id was negative in configuration file"));
     }

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, fmt::Display};
 
+use data_encoding::HEXLOWER;
 use jiff::Timestamp;
 use ottla_config::Value;
 use ottla_metadata::{
@@ -12,7 +13,6 @@ use ottla_metadata::{
     },
 };
 use ottla_security::acl::{AclOperation, PatternType, Permission, ResourceType};
-use data_encoding::HEXLOWER;
 
 use super::tree::Node;
 use crate::{args::argparse::KAFKA_COMMIT, java::KAFKA_VERSION};

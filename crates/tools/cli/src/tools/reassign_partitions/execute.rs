@@ -204,7 +204,7 @@ async fn move_logs(
                 Err(error) if error.code() == Some(ErrorCode::REPLICA_NOT_AVAILABLE) => {}
                 Err(error) => {
                     let message = format!("Failed to alter dir for {replica}");
-                    let cause = Exception::new(&error.exception(), format!("{message}: {error}"));
+                    let cause = Exception::from(error).after(&format!("{message}: "));
                     return Err(ToolError::command_failed(message).caused_by(cause));
                 }
             }

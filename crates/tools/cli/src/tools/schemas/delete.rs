@@ -1,7 +1,7 @@
 //! `ottla schemas delete`.
 
 use ottla_operations::schemas::{Config, RegistryError};
-use ottla_types::text::{Escaped, joined, by_count};
+use ottla_types::text::{Escaped, by_count, joined};
 use serde_json::json;
 
 use super::{Session, options::Delete};

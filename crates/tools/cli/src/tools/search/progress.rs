@@ -3,8 +3,8 @@
 use std::{io, time::Duration};
 
 use indicatif::ProgressBar;
+use ottla_types::text::{by_count, grouped, size};
 use tokio::time::Instant;
-use ottla_types::text::{size, grouped, by_count};
 
 use crate::{io::Io, print::progress};
 

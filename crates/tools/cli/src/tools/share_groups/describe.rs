@@ -10,7 +10,7 @@ use crate::{
     shared::group_tools::{
         json,
         list::{all_found, selected},
-        session::{Failure, Session, executed, in_runtime},
+        session::{Failure, Session, executed},
         table::{self, Width, assignment, cell, coordinator},
     },
 };
@@ -33,7 +33,7 @@ pub(super) async fn describe(session: &Session<'_>) -> Result<(), Failure> {
         let results = positions(session, &ids).await.into_iter();
         let results = results.map(|(id, result)| (id.clone(), result.map(|it| (id, it))));
         let groups = all_found(session, results.collect());
-        for (id, partitions) in groups.map_err(|error| in_runtime(&executed(error)))? {
+        for (id, partitions) in groups.map_err(|error| executed(error).in_runtime())? {
             offsets(session, &id, partitions);
         }
     }

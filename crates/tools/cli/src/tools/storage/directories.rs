@@ -40,10 +40,7 @@ pub(super) fn read(directory: &str) -> Result<Option<MetaProperties>, Exception>
             let reason = match error.kind() {
                 io::ErrorKind::NotADirectory => "Not a directory".to_owned(),
                 io::ErrorKind::PermissionDenied => {
-                    return Err(Exception::new(
-                        "java.nio.file.AccessDeniedException",
-                        path.display().to_string(),
-                    ));
+                    return Err(Exception::of_file(&path.display().to_string(), &error));
                 }
                 _ => error.to_string(),
             };

@@ -5,6 +5,7 @@ use std::{cell::OnceCell, collections::BTreeMap};
 use ottla_client::{
     Admin, AutoOffsetReset, ClientError, ConsumerConfig, TopicPartition,
     admin::groups::{GroupKind, OffsetReset, ResetError, ResetPlan, ResetTarget},
+    relay,
 };
 
 use crate::{
@@ -152,7 +153,7 @@ impl Application<'_> {
         let plan = self.admin.plan_offset_reset(&reset).await;
         plan.map_err(|error| match error {
             ResetError::Client(error) => error.into(),
-            error => Exception::kafka(error.to_string()),
+            error => relay::Failure::of(error).into(),
         })
     }
 

@@ -14,7 +14,7 @@ use crate::{
         delete::{self, Deletion},
         list,
         reset::{self, Resets},
-        session::{Failure, Session, executed, in_runtime},
+        session::{Failure, Session, executed},
         topics::{self, Named},
     },
 };
@@ -36,7 +36,7 @@ pub(super) async fn reset_offsets(session: &Session<'_>) -> Result<(), Failure> 
         let partitions = scope(session, id, group).await?;
         if session.has("shift-by") || session.has("to-current") {
             // These two work only on streams groups, while the others also accept a classic group.
-            topology(group).map_err(|error| in_runtime(&error))?;
+            topology(group).map_err(|error| error.in_runtime())?;
         }
         resets.plan(id, partitions).await?;
         existing.extend(group.is_ok().then_some((id, group)));
@@ -88,7 +88,7 @@ async fn committed_inputs(
     id: &str,
     group: &Described,
 ) -> Result<Vec<TopicPartition>, Failure> {
-    let topology = topology(group).map_err(|error| in_runtime(&error))?;
+    let topology = topology(group).map_err(|error| error.in_runtime())?;
     let mut partitions = reset::committed(session, id).await?;
     partitions.retain(|partition| topology.is_input(&partition.topic));
     Ok(partitions)

@@ -13,7 +13,11 @@ use ottla_objects::{
     holds::{self, Note},
 };
 use ottla_tiering::{METADATA_TOPIC, RemoteSegment, SegmentState, StoreError, StoreErrorKind};
-use ottla_types::{Uuid, extensions::objects, text::{Escaped, Quoted, counted, size}};
+use ottla_types::{
+    Uuid,
+    extensions::objects,
+    text::{Escaped, Quoted, counted, size},
+};
 use serde_json::json;
 
 use super::{
@@ -276,10 +280,7 @@ fn judge_segments(seen: &Evidence, report: &mut Report) {
         true => "read and verified",
         false => "complete; the records were not read",
     };
-    let (passed, bytes) = (
-        counted(checks.passed, "segment"),
-        size(checks.passed_bytes),
-    );
+    let (passed, bytes) = (counted(checks.passed, "segment"), size(checks.passed_bytes));
     report.set_detail(Check::Segments, format!("{passed} with {bytes} {depth}"));
 }
 
@@ -386,7 +387,10 @@ fn judge_retired(seen: &Evidence, report: &mut Report) {
         if seen.topics.is_retired(log.topic(), id) {
             let (count, bytes) = topics.entry((log.topic(), id)).or_default();
             *count += log.len();
-            *bytes = bytes.saturating_add(total(log.segments().map(|(it, _)| it.size)).0);
+            *bytes = log
+                .segments()
+                .map(|(it, _)| it.size)
+                .fold(*bytes, u64::saturating_add);
         }
     }
     report.add(RETIRED, &Vec::from_iter(topics), |((name, id), (count, bytes))| {
@@ -469,9 +473,9 @@ fn judge_objects(seen: &Evidence, listing: &[(String, u64)], report: &mut Report
     if listing.iter().any(|(key, _)| key.starts_with(objects::OWN)) {
         report.note_limit(BACKUP_LIMIT);
     }
-    report.add(UNKNOWN, &single, |(key, size)| Item {
-        line: format!("{}, {}", Quoted(key), size(**size)),
-        fields: json!({"key": key, "bytes": size}),
+    report.add(UNKNOWN, &single, |(key, bytes)| Item {
+        line: format!("{}, {}", Quoted(key), size(bytes)),
+        fields: json!({"key": key, "bytes": bytes}),
     });
     let detail = format!(
         "{} with {}; {unknown} unknown",

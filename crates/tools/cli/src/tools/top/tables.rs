@@ -10,7 +10,7 @@ use ottla_client::{
         overview::{Load, Overview},
     },
 };
-use ottla_types::text::{Escaped, size, grouped};
+use ottla_types::text::{Escaped, grouped, size};
 
 use super::snapshot::{Sizes, Snapshot};
 use crate::print::columns;

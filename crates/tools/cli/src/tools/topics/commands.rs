@@ -167,12 +167,9 @@ fn assignments(list: &str) -> Result<Vec<Vec<i32>>, Exception> {
             .split(':')
             .map(|broker| {
                 let broker = broker.trim();
-                broker.parse::<i32>().map_err(|_| {
-                    Exception::new(
-                        "java.lang.NumberFormatException",
-                        format!("For input string: \"{broker}\""),
-                    )
-                })
+                broker
+                    .parse::<i32>()
+                    .map_err(|_| Exception::number_format(broker))
             })
             .collect::<Result<Vec<_>, _>>()?;
         let mut seen = BTreeSet::new();
@@ -372,11 +369,18 @@ pub(super) fn ensure_found(topics: &[TopicListing], parsed: &Parsed) -> Result<(
         return Ok(());
     };
     if topics.is_empty() && !parsed.has("if-exists") {
-        return Err(Exception::illegal_argument(format!(
-            "Topic '{pattern}' does not exist as expected"
-        )));
+        return Err(not_listed(&format!("Topic '{pattern}'")));
     }
     Ok(())
+}
+
+/// The error for a topic that is not in the list of topics, which leaves out those that ACLs hide.
+pub(super) fn not_listed(topic: &str) -> Exception {
+    Exception::illegal_argument(format!("{topic} does not exist as expected"))
+        .in_words(format!(
+            "{topic} does not exist, or you may not describe it."
+        ))
+        .with_remedy("`ottla topics list` shows the topics.")
 }
 
 pub(super) fn text<'a>(parsed: &'a Parsed, name: &str) -> Result<Option<&'a str>, Exception> {

@@ -3,11 +3,14 @@
 pub(super) mod advice;
 mod pattern;
 
+use jiff::Timestamp;
 use ottla_client::Admin;
 use ottla_operations::deleted::{self, DeletedTopic, Listing, Options, Plan, Selector, Undeleted};
-use ottla_types::{WallMs, text::{Escaped, Quoted, counted, joined, size}};
+use ottla_types::{
+    WallMs,
+    text::{Escaped, Quoted, counted, joined, size},
+};
 use serde_json::{Value, json};
-use jiff::Timestamp;
 
 use self::pattern::Choice;
 use crate::{

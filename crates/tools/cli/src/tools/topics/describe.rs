@@ -11,7 +11,7 @@ use ottla_types::{ErrorCode, Uuid, java::string_hash};
 use serde_json::{Map, Value, json};
 
 use super::{
-    commands::{ensure_found, keep_matching, listed, number, text},
+    commands::{ensure_found, keep_matching, listed, not_listed, number, text},
     usage,
 };
 use crate::{
@@ -157,9 +157,7 @@ async fn by_id(admin: &Admin, parsed: &Parsed, id: Uuid) -> Result<Vec<Described
         if parsed.has("if-exists") {
             return Ok(Vec::new());
         }
-        return Err(Exception::illegal_argument(format!(
-            "TopicId '{id}' does not exist as expected"
-        )));
+        return Err(not_listed(&format!("TopicId '{id}'")));
     }
     let described = admin.describe_topics_by_id(&[id]).await?;
     Ok(described.into_iter().collect::<Result<_, _>>()?)

@@ -1,13 +1,13 @@
 //! `--repartition`: changes a topic's number of partitions through a copy, which keeps the order of each key.
 
-use std::{cell::Cell, time::Duration};
+use std::cell::Cell;
 
 use indicatif::ProgressBar;
 use ottla_client::{Admin, relay::Failure};
 use ottla_operations::repartition::{
     Cancelled, Event, Finished, Options, Partitioner, Plan, Situation, Step, Tool,
 };
-use ottla_types::{Saturate, text::{Quoted, counted, size, grouped, duration}};
+use ottla_types::text::{Quoted, counted, duration, grouped, size};
 
 use crate::{
     args::options::Parsed,
@@ -49,7 +49,7 @@ pub(super) async fn run(parsed: &Parsed, admin: &Admin, io: &Io) -> Result<i32, 
     };
     let result = with_ticks(Box::pin(command.run()), |_| progress.tick()).await;
     progress.hide();
-    result.map_err(|failure| Exception::kafka(failure.to_string()))
+    result.map_err(Exception::from)
 }
 
 fn options(parsed: &Parsed) -> Result<Options, Exception> {

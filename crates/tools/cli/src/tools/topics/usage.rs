@@ -8,7 +8,10 @@ use ottla_operations::{
     topic_use::{Last, TopicUse, Uses, Verdict, is_unavailable},
     units,
 };
-use ottla_types::{Saturate, text::{Escaped, Quoted, abridged, counted, duration}};
+use ottla_types::{
+    Saturate,
+    text::{Escaped, Quoted, abridged, counted, duration},
+};
 use serde_json::{Value, json};
 
 use crate::{io::Sink, java::exception::Exception, print::report};
@@ -121,8 +124,7 @@ pub(super) async fn load(admin: &Admin, topics: &[&str], err: &Sink) -> Option<U
 
 /// The line below a topic's heading.
 pub(super) fn line(usage: &TopicUse) -> String {
-    let [written, read] =
-        [usage.written(), usage.read()].map(|it| it.text(duration));
+    let [written, read] = [usage.written(), usage.read()].map(|it| it.text(duration));
     format!("\tLastWritten: {written}\tLastRead: {read}\n")
 }
 

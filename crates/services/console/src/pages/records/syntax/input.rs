@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use base64::{Engine, engine::general_purpose::STANDARD};
-use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE, Encoding};
+use data_encoding::{Encoding, HEXLOWER, HEXLOWER_PERMISSIVE};
 
 pub(crate) type Headers = Vec<(Vec<u8>, Option<Vec<u8>>)>;
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use ottla_client::{Admin, ClientError, ErrorCode, TopicListing};
 use ottla_operations::deleted::{Listing, Plan, Selector, Undeleted, wait_for_followers};
-use ottla_types::text::{Escaped, counted, joined, shell_word, by_count};
+use ottla_types::text::{Escaped, by_count, counted, joined, shell_word};
 use tokio::time::timeout;
 
 use super::{failure, pattern::is_name, print_all, utc};

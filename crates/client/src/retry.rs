@@ -1,0 +1,61 @@
+//! The repetition of a call until a deadline.
+
+use std::time::Duration;
+
+use tokio::{
+    sync::Mutex,
+    time::{Instant, sleep},
+};
+
+use crate::clock;
+
+/// The time for which a failed call is repeated, and the pause before each repetition.
+#[derive(Clone, Copy, Debug)]
+pub struct Retries {
+    /// An attempt that fails after this time is the last.
+    pub deadline: Instant,
+    pause: Duration,
+}
+
+impl Retries {
+    /// Retries during `limit`, which begins now.
+    #[must_use]
+    pub fn new(limit: Duration, pause: Duration) -> Self {
+        let deadline = clock::after(limit);
+        Self { deadline, pause }
+    }
+
+    /// Runs `attempt`, and again after each error that `may_pass` accepts. An attempt is not interrupted at the deadline.
+    ///
+    /// # Errors
+    /// The error of the last attempt.
+    pub async fn run<T, E, F: Future<Output = Result<T, E>>>(
+        self,
+        may_pass: impl Fn(&E) -> bool,
+        mut attempt: impl FnMut() -> F,
+    ) -> Result<T, E> {
+        loop {
+            match attempt().await {
+                Err(error) if may_pass(&error) && Instant::now() < self.deadline => {
+                    sleep(self.pause).await;
+                }
+                result => return result,
+            }
+        }
+    }
+
+    /// Like [`Self::run`], for an attempt that changes what it has captured. The compiler cannot prove that the future of
+    /// such a closure is `Send`.
+    ///
+    /// # Errors
+    /// The error of the last attempt.
+    pub async fn run_mut<T, E>(
+        self,
+        may_pass: impl Fn(&E) -> bool,
+        attempt: impl AsyncFnMut() -> Result<T, E>,
+    ) -> Result<T, E> {
+        let attempt = Mutex::new(attempt);
+        self.run(may_pass, || async { (*attempt.lock().await)().await })
+            .await
+    }
+}
