@@ -1,29 +1,24 @@
 //! Administration of a cluster: topics, configurations, offsets, brokers.
 
 pub mod acls;
-pub mod balance;
 pub mod cluster;
 mod configs;
-mod coordinator_topics;
+pub(crate) mod coordinator_topics;
 pub mod credentials;
-#[doc(hidden)]
-pub mod cut;
 mod deleted;
+pub(crate) mod direct;
+pub(crate) mod drained;
 pub mod groups;
-pub mod health;
 mod mirrors;
-mod offsets;
-pub mod overview;
+pub(crate) mod offsets;
 pub mod partitions;
 pub mod quotas;
 pub mod scrub;
 mod system_topics;
-pub mod tiering;
 pub mod tokens;
 mod topics;
 pub mod transactions;
 mod usage;
-pub mod why;
 
 use std::sync::Arc;
 

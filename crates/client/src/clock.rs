@@ -9,7 +9,7 @@ use ottla_types::Saturate;
 use tokio::time::Instant;
 
 /// The time at which `limit` has passed. Limits beyond a year, such as `Duration::MAX`, are cut.
-pub(crate) fn after(limit: Duration) -> Instant {
+pub fn after(limit: Duration) -> Instant {
     Instant::now() + limit.min(Duration::from_secs(365 * 24 * 3600))
 }
 
@@ -18,14 +18,14 @@ pub(crate) fn after(limit: Duration) -> Instant {
     clippy::disallowed_methods,
     reason = "records without a timestamp get the current time"
 )]
-pub(crate) fn wall_ms() -> i64 {
+pub fn wall_ms() -> i64 {
     SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .map_or(-1, |elapsed| elapsed.as_millis().saturate())
 }
 
 /// A random number. Not for secrets.
-pub(crate) fn random() -> u64 {
+pub fn random() -> u64 {
     RandomState::new().hash_one(0u8)
 }
 

@@ -64,8 +64,10 @@ enum Order {
 
 /// The topics that a metadata request asks about.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Topics<'a> {
+pub enum Topics<'a> {
+    /// Every topic that the user may describe.
     All,
+    /// Only these.
     Named(&'a [Arc<str>]),
 }
 
@@ -183,7 +185,8 @@ impl Cluster {
 
     /// Like [`node`](Self::node), for callers that request metadata themselves: fails at once if they
     /// name no broker `id`.
-    pub(crate) async fn connect(&self, id: i32) -> Result<Arc<Connection>, ClientError> {
+    #[doc(hidden)]
+    pub async fn connect(&self, id: i32) -> Result<Arc<Connection>, ClientError> {
         self.connect_in(&self.connections, id).await
     }
 
@@ -226,7 +229,8 @@ impl Cluster {
     }
 
     /// Requests metadata from any broker, stores and returns it.
-    pub(crate) async fn refresh(
+    #[doc(hidden)]
+    pub async fn refresh(
         &self,
         topics: Topics<'_>,
         auto_create: bool,

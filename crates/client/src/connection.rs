@@ -264,7 +264,8 @@ impl Connection {
     }
 
     /// Closes the socket, and fails all requests that wait for a response.
-    pub(crate) fn close(&self) {
+    #[doc(hidden)]
+    pub fn close(&self) {
         self.shared.end();
         self.tasks.iter().for_each(AbortHandle::abort);
     }
@@ -278,7 +279,8 @@ impl Connection {
     }
 
     /// The subject of each certificate that the broker has presented, and its end in seconds since the Unix epoch.
-    pub(crate) fn peer_certificates(&self) -> &[(String, i64)] {
+    #[doc(hidden)]
+    pub fn peer_certificates(&self) -> &[(String, i64)] {
         &self.certificates
     }
 

@@ -29,7 +29,7 @@ const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 ///
 /// It has a connection of its own, so that heartbeats and commits do not wait behind fetches.
 #[derive(Debug)]
-pub(crate) struct Coordinator {
+pub struct Coordinator {
     cluster: Arc<Cluster>,
     key_type: i8,
     key: String,
@@ -56,11 +56,13 @@ struct Location {
 }
 
 impl Coordinator {
-    pub(crate) fn of_group(cluster: &Arc<Cluster>, group: &str) -> Self {
+    #[doc(hidden)]
+    pub fn of_group(cluster: &Arc<Cluster>, group: &str) -> Self {
         Self::new(cluster, GROUP_KEY, group)
     }
 
-    pub(crate) fn of_transactions(cluster: &Arc<Cluster>, transactional_id: &str) -> Self {
+    #[doc(hidden)]
+    pub fn of_transactions(cluster: &Arc<Cluster>, transactional_id: &str) -> Self {
         Self::new(cluster, TRANSACTION_KEY, transactional_id)
     }
 
@@ -144,10 +146,8 @@ impl Coordinator {
     }
 
     /// The open connection to the coordinator, or else a new one, after one lookup.
-    pub(crate) async fn connection(
-        &self,
-        deadline: Instant,
-    ) -> Result<Arc<Connection>, ClientError> {
+    #[doc(hidden)]
+    pub async fn connection(&self, deadline: Instant) -> Result<Arc<Connection>, ClientError> {
         let known = self.lock().connection.clone();
         if let Some(connection) = known.filter(|connection| connection.is_open()) {
             return Ok(connection);
@@ -316,7 +316,7 @@ impl Coordinator {
 }
 
 /// `duration` in milliseconds, as requests express it.
-pub(crate) fn millis(duration: Duration) -> i32 {
+pub fn millis(duration: Duration) -> i32 {
     let millis: u64 = duration.as_millis().saturate();
     millis.saturate()
 }

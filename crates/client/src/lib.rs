@@ -182,6 +182,8 @@ mod connector;
 mod consumer;
 mod coordinator;
 mod error;
+#[doc(hidden)]
+pub mod internal;
 mod membership;
 mod metadata;
 mod producer;

@@ -51,7 +51,8 @@ pub struct PartitionMetadata {
 }
 
 impl ClusterMetadata {
-    pub(crate) fn of(response: &MetadataResponse<'_>) -> Self {
+    #[doc(hidden)]
+    pub fn of(response: &MetadataResponse<'_>) -> Self {
         Self {
             brokers: response.brokers.iter().map(broker).collect(),
             controller_id: response.controller_id,
@@ -65,7 +66,8 @@ impl ClusterMetadata {
     }
 
     /// The brokers or controllers in `response`, without topics.
-    pub(crate) fn of_nodes(response: &DescribeClusterResponse<'_>) -> Self {
+    #[doc(hidden)]
+    pub fn of_nodes(response: &DescribeClusterResponse<'_>) -> Self {
         let nodes = response.brokers.iter().map(|node| BrokerNode {
             id: node.broker_id,
             host: node.host.clone().into_owned(),

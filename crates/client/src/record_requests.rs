@@ -160,7 +160,7 @@ pub(crate) fn throttled() -> ClientError {
 }
 
 /// Fetches one partition by the name of its topic. Returns its error code, its batches and its high watermark.
-pub(crate) async fn fetch_partition(
+pub async fn fetch_partition(
     connection: &Connection,
     topic: &str,
     partition: i32,

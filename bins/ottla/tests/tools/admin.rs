@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use ottla_advisor::overview::overview;
 use serde_json::json;
 
 use crate::server::{cluster::Cluster, tool::Ran};
@@ -176,7 +177,7 @@ async fn the_overview_has_sizes_rates_and_lag() {
     let cluster = Cluster::start(1);
     run(&cluster, "topics --create --topic orders --partitions 2").ok();
     let admin = cluster.admin();
-    let before = admin.overview(None).await.unwrap();
+    let before = overview(&admin, None).await.unwrap();
     assert_eq!(before.load.records_per_second, None);
     cluster
         .run_with_input(
@@ -184,7 +185,7 @@ async fn the_overview_has_sizes_rates_and_lag() {
             "a\nb\nc\n",
         )
         .ok();
-    let after = admin.overview(Some(&before)).await.unwrap();
+    let after = overview(&admin, Some(&before)).await.unwrap();
     assert!(after.load.records_per_second > Some(0.0) && after.load.bytes_per_second > Some(0.0));
     assert_eq!(after.topics[0].load, after.brokers[0].load);
 

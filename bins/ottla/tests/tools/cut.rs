@@ -8,10 +8,10 @@ use std::{
     time::Duration,
 };
 
+use ottla_backup::cut::{ClusterCut, CutRequest, UploadQuestion, take, uploads};
 use ottla_client::{
     Admin, ClientConfig, GroupMetadata, Isolation, OffsetAndMetadata, OffsetSpec, ProduceRecord,
     Producer, ProducerConfig, TopicPartition, TransactionConfig,
-    admin::cut::{ClusterCut, CutRequest, UploadQuestion},
     protocol::messages::{MetadataRequest, MetadataResponse},
 };
 use ottla_test_wait::sample_or_all;
@@ -158,7 +158,7 @@ async fn check_cuts(
     let expected = offline.map(|it| Some(BTreeSet::from([it])));
     while held < count {
         let acknowledged = stages.each_ref().map(|it| it.acknowledged.get());
-        let cut = admin.cut(&request).await.unwrap();
+        let cut = take(&admin, &request).await.unwrap();
         if cut.doubt.clone().map(|it| it.partitions) != expected {
             continue;
         }
@@ -197,7 +197,7 @@ fn proved_cuts_have_whole_transactions_also_with_two_writers_and_a_lost_broker()
 
         let mut outdated = request(&admin, "second").await;
         outdated.topics.remove("first");
-        assert!(admin.cut(&outdated).await.unwrap().doubt.is_some());
+        assert!(take(&admin, &outdated).await.unwrap().doubt.is_some());
 
         cluster.control("kill 3");
         // A short timeout also shortens the wait for the partition without a leader.
@@ -241,7 +241,11 @@ fn expect_spans(
     };
     until(|| {
         let questions = BTreeMap::from([(name.clone(), question.clone())]);
-        let answers = block_on(cluster.admin().uploads(questions, Duration::from_secs(30)));
+        let answers = block_on(uploads(
+            &cluster.admin(),
+            questions,
+            Duration::from_secs(30),
+        ));
         let uploads = answers.unwrap().remove(&name).unwrap().unwrap();
         let spans = Vec::from_iter(
             uploads

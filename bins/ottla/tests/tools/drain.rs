@@ -2,10 +2,8 @@
 
 use std::{fs, os::unix::fs::FileExt as _};
 
-use ottla_client::{
-    TopicPartition,
-    admin::balance::{BalanceError, Goal},
-};
+use ottla_advisor::balance::{BalanceError, Balancer, Goal};
+use ottla_client::TopicPartition;
 use ottla_test_wait as wait;
 
 use crate::{
@@ -64,9 +62,9 @@ fn a_drained_broker_gets_no_replicas_until_it_is_reopened_or_unregistered() {
 
     // A plan of the console waits for its approval, and meanwhile the broker gets a topic.
     tool(&cluster, "drain 2 --undo").ok();
-    let plan = block_on(cluster.admin().plan(&Goal::drain([2]))).unwrap();
+    let plan = block_on(Balancer::new(&cluster.admin()).plan(&Goal::drain([2]))).unwrap();
     create(&cluster, "late", &[&[2]]);
-    block_on(cluster.admin().execute_plan(&plan, None, drop)).unwrap();
+    block_on(Balancer::new(&cluster.admin()).execute_plan(&plan, None, drop)).unwrap();
     assert_eq!(replicas_on(&cluster, 2), 0);
 
     tool(&cluster, "drain 2 --undo").ok();
@@ -93,7 +91,7 @@ fn lost_offsets_hold_up_only_their_own_partition() {
     create(&cluster, "hurt", &[&[2]]);
     create(&cluster, "sound", &[&[2_i32][..]; 4]);
     produce(cluster.bootstrap(), ("hurt", 1), 1000, |round| round < 3);
-    let plan = block_on(cluster.admin().plan(&Goal::drain([2]))).unwrap();
+    let plan = block_on(Balancer::new(&cluster.admin()).plan(&Goal::drain([2]))).unwrap();
     let directories = block_on(cluster.admin().describe_log_dirs(&[2]));
     let directory = &directories[&2].as_ref().unwrap()[0].path;
     let segment = format!("{directory}/hurt-0/00000000000000000000.log");
@@ -102,7 +100,7 @@ fn lost_offsets_hold_up_only_their_own_partition() {
     // The broker trusts its recent batches while they are in the page cache, which on tmpfs is always.
     cluster.control("restart 2");
 
-    let result = block_on(cluster.admin().execute_plan(&plan, None, drop));
+    let result = block_on(Balancer::new(&cluster.admin()).execute_plan(&plan, None, drop));
     assert!(
         matches!(result, Err(BalanceError::Damaged(_))),
         "{result:?}"

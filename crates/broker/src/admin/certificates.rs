@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
-use ottla_client::admin::health::Expiring;
+use ottla_advisor::health::Expiring;
 use ottla_metrics::{Scrape, catalog::certificates};
 use ottla_tls::Context;
 

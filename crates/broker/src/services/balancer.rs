@@ -1,16 +1,14 @@
-//! The thread of automatic balancing. It gives [`Balancer`] the node's settings, metadata and credentials.
+//! The thread of automatic balancing. It gives [`AutoBalancer`] the node's settings, metadata and credentials.
 //!
 //! While the mode is off, the thread only reads the settings once a second, and has no runtime and no connections.
 
 use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
 
-use ottla_client::{
-    Admin,
-    admin::{
-        balance::auto::{Balancer, Host, Mode, Settings, View},
-        health::Monitor,
-    },
+use ottla_advisor::{
+    balance::auto::{AutoBalancer, Host, Mode, Settings, View},
+    health::Monitor,
 };
+use ottla_client::Admin;
 use ottla_config::{BrokerConfig, Value};
 use ottla_metadata::state::ConfigKind;
 use ottla_types::{BrokerId, Saturate, extensions::client_ids, text::Escaped};
@@ -38,9 +36,9 @@ pub(super) fn start(shared: &Arc<Shared>, failure: &Failure) -> io::Result<Servi
 }
 
 fn run(shared: &Arc<Shared>, stop: &Stop) {
-    let (mut balancer, mut pause) = (Balancer::default(), STEP_INTERVAL);
+    let (mut balancer, mut pause) = (AutoBalancer::default(), STEP_INTERVAL);
     while !stop.is_requested_within(std::mem::replace(&mut pause, STEP_INTERVAL)) {
-        if Balancer::is_needed(&**shared)
+        if AutoBalancer::is_needed(&**shared)
             && let Err(error) = stop.run(steps(shared, &mut balancer))
         {
             warn!("Automatic balancing cannot run on this broker: {error}");
@@ -50,9 +48,9 @@ fn run(shared: &Arc<Shared>, stop: &Stop) {
 }
 
 /// Makes steps for as long as the balancer is needed.
-async fn steps(shared: &Arc<Shared>, balancer: &mut Balancer) -> Result<(), String> {
+async fn steps(shared: &Arc<Shared>, balancer: &mut AutoBalancer) -> Result<(), String> {
     let cached = PerCertificate::default();
-    while Balancer::is_needed(&**shared) {
+    while AutoBalancer::is_needed(&**shared) {
         let listener = &shared.config.listeners.inter_broker;
         let (admin, monitor) = cached.get(shared, listener, connect).await?;
         // Boxed, since a step is too large for the stack of a debug build.

@@ -2,8 +2,9 @@
 
 use std::{io, path::Path, sync::Arc};
 
+use ottla_advisor::health::Monitor;
 use ottla_broker::{Broker, Options};
-use ottla_client::{Admin, ClientConfig, admin::health::Monitor};
+use ottla_client::{Admin, ClientConfig};
 use ottla_config::Sources;
 use ottla_storage::fs::{
     Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles, OsFileSystem,

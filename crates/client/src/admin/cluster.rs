@@ -16,7 +16,7 @@
 //! ```
 
 mod features;
-pub(super) mod quorum;
+pub(crate) mod quorum;
 
 use ottla_protocol::{
     ApiKey, Request,

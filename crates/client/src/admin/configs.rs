@@ -234,7 +234,8 @@ impl Admin {
     }
 
     /// The trimmed values of those of `keys` that have one.
-    pub(super) async fn config_values(
+    #[doc(hidden)]
+    pub async fn config_values(
         &self,
         resource: ConfigResource,
         keys: &[&str],
@@ -385,7 +386,8 @@ impl Admin {
     }
 
     /// Sends `request` to `node`, or to any broker, until it succeeds or the API timeout has passed.
-    pub(super) async fn call_node<T>(
+    #[doc(hidden)]
+    pub async fn call_node<T>(
         &self,
         node: Option<i32>,
         call: &str,

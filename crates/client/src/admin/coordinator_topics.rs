@@ -1,13 +1,15 @@
 //! The topics of the coordinators: the number of brokers that their creation needs, and their offline partitions.
 
-use ottla_types::system_topics::COORDINATOR_TOPICS;
-pub(super) use ottla_types::system_topics::CoordinatorTopic;
+use ottla_types::system_topics::{COORDINATOR_TOPICS, CoordinatorTopic};
 
 use crate::{Admin, ClientError, ClusterMetadata, ConfigResource, ErrorCode};
 
-pub(super) const OFFSETS: CoordinatorTopic = COORDINATOR_TOPICS[0];
-pub(super) const TRANSACTIONS: CoordinatorTopic = COORDINATOR_TOPICS[1];
-pub(super) const SHARE_STATE: CoordinatorTopic = COORDINATOR_TOPICS[2];
+/// The topic with the state of groups.
+pub const OFFSETS: CoordinatorTopic = COORDINATOR_TOPICS[0];
+/// The topic with the state of transactions.
+pub const TRANSACTIONS: CoordinatorTopic = COORDINATOR_TOPICS[1];
+/// The topic with the state of share groups' partitions.
+pub const SHARE_STATE: CoordinatorTopic = COORDINATOR_TOPICS[2];
 
 impl ClusterMetadata {
     /// Like [`Admin::check_group_coordinators`], for a caller that has the metadata of all topics.
@@ -66,7 +68,8 @@ impl Admin {
     }
 
     /// The replication factor with which `broker` would create `topic`, if it has that feature.
-    pub(super) async fn factor_of(
+    #[doc(hidden)]
+    pub async fn factor_of(
         &self,
         topic: CoordinatorTopic,
         broker: i32,

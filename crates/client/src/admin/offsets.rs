@@ -112,7 +112,8 @@ pub struct ListedOffset {
     pub leader_epoch: Option<i32>,
 }
 
-pub(super) const LIST_OFFSETS: LeaderCall = LeaderCall {
+/// The call that looks up offsets.
+pub const LIST_OFFSETS: LeaderCall = LeaderCall {
     name: "listOffsets",
     api: "LIST_OFFSETS",
     logger: "org.apache.kafka.clients.admin.internals.ListOffsetsHandler",
@@ -213,7 +214,8 @@ async fn look_up(
     Ok(answers)
 }
 
-pub(super) fn request(
+/// A ListOffsets request for the partitions of one leader.
+pub fn request(
     batch: &[(TopicPartition, OffsetQuery)],
     isolation: Isolation,
     timeout_ms: i32,

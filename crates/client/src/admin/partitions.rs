@@ -15,14 +15,14 @@
 //! ```
 
 mod elections;
-pub(super) mod leaders;
-pub(super) mod log_dirs;
+pub(crate) mod leaders;
+pub(crate) mod log_dirs;
 mod metadata;
 mod placement;
-pub(super) mod reassignments;
+pub(crate) mod reassignments;
 mod records;
-pub(super) mod requests;
-pub(super) mod throttles;
+pub(crate) mod requests;
+pub(crate) mod throttles;
 mod verification;
 
 use std::collections::BTreeMap;

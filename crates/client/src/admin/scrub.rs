@@ -37,12 +37,12 @@ impl Admin {
 }
 
 /// Makes `request` ask for the report. Tags must ascend, so the question about tiered storage is added first.
-pub(crate) fn ask(request: &mut DescribeLogDirsRequest<'_>) {
+pub fn ask(request: &mut DescribeLogDirsRequest<'_>) {
     (request.unknown_tags).push(ScrubReport::TAG, ScrubReport::QUESTION);
 }
 
 /// The report in a DescribeLogDirs response, if it has one.
-pub(crate) fn reported(reply: &Reply) -> Result<Option<ScrubReport>, ClientError> {
+pub fn reported(reply: &Reply) -> Result<Option<ScrubReport>, ClientError> {
     let response = reply.decode(DescribeLogDirsResponse::decode)?;
     ClientError::check(response.error_code, None)?;
     let field = response.unknown_tags.get(ScrubReport::TAG);

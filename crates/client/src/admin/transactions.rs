@@ -17,7 +17,7 @@
 
 mod coordinators;
 mod hanging;
-pub(super) mod producers;
+pub(crate) mod producers;
 mod undeleted;
 
 pub use coordinators::{

@@ -1,6 +1,7 @@
 //! Health checks of a broker that describes neither the quorum nor its log directories.
 
-use ottla_client::{Admin, admin::health::Monitor};
+use ottla_advisor::health::Monitor;
+use ottla_client::Admin;
 
 use super::*;
 

@@ -10,6 +10,7 @@
 //! B4  a plan names every record that the bucket is known to lack
 
 mod archive;
+pub mod cut;
 mod format;
 mod job;
 mod manifest;

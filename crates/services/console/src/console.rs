@@ -3,7 +3,8 @@
 use std::{sync::Arc, time::Duration};
 
 use axum::{Router, extract::DefaultBodyLimit, middleware};
-use ottla_client::{Admin, Connector, admin::health::Expiring, sasl::Mechanism};
+use ottla_advisor::health::Expiring;
+use ottla_client::{Admin, Connector, sasl::Mechanism};
 use ottla_operations::schemas::Transport;
 use ottla_types::extensions::client_ids;
 

@@ -17,10 +17,8 @@ use axum::{
     routing::get,
 };
 use bytes::Bytes;
-use ottla_client::{
-    Admin, ClientError, Connector,
-    admin::health::{Expiring, Health, Monitor},
-};
+use ottla_advisor::health::{Expiring, Health, Monitor};
+use ottla_client::{Admin, ClientError, Connector};
 use ottla_metrics::{CONTENT_TYPE, Scrape, Selection, catalog::cluster};
 use ottla_types::extensions::client_ids;
 use tokio::{

@@ -2,7 +2,8 @@
 
 use std::{sync::Arc, time::Duration};
 
-use ottla_client::{Admin, Connector, admin::health::Health};
+use ottla_advisor::health::Health;
+use ottla_client::{Admin, Connector};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 

@@ -7,10 +7,8 @@ use std::{
     sync::Arc,
 };
 
-use ottla_client::{
-    BrokerNode, Uuid,
-    admin::{groups::GroupListing, health::BrokerState},
-};
+use ottla_advisor::health::BrokerState;
+use ottla_client::{BrokerNode, Uuid, admin::groups::GroupListing};
 use tokio::time::Instant;
 
 use crate::{

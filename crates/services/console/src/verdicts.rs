@@ -3,10 +3,8 @@
 use std::{fmt, sync::Arc, time::Duration};
 
 use axum::http::StatusCode;
-use ottla_client::{
-    Admin, PartitionMetadata,
-    admin::health::{BrokerState, Check, Expiring, Health, Monitor, PartitionState},
-};
+use ottla_advisor::health::{BrokerState, Check, Expiring, Health, Monitor, PartitionState};
+use ottla_client::{Admin, PartitionMetadata};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 

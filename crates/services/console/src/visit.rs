@@ -6,7 +6,8 @@ use axum::{
     extract::FromRequestParts,
     http::{Method, StatusCode, request::Parts},
 };
-use ottla_client::{Admin, admin::health::Health};
+use ottla_advisor::health::Health;
+use ottla_client::Admin;
 
 use crate::{
     command::CommandLine,

@@ -1,6 +1,6 @@
 //! The health check on a secured cluster.
 
-use ottla_client::admin::health::{Answer, Check, Health, Monitor, Status};
+use ottla_advisor::health::{Answer, Check, Health, Monitor, Status};
 
 use super::*;
 use crate::server::binary;
@@ -116,7 +116,13 @@ fn the_report_on_tiered_storage_names_only_topics_that_the_user_may_describe() {
     };
     let bob = connector(&address, &pki.client(Some(pki.issue("bob", "bob", YEAR))));
     let partitions = ["open", "secret"].map(|it| TopicPartition::new(it, 0));
-    let report = || block_on(Admin::new(bob.clone()).describe_tiering(1, &partitions));
+    let report = || {
+        block_on(ottla_advisor::tiering::describe(
+            &Admin::new(bob.clone()),
+            1,
+            &partitions,
+        ))
+    };
     for name in ["open", "secret"] {
         administer(&format!(
             "topics --create --topic {name} --config remote.storage.enable=true"

@@ -2,10 +2,11 @@
 
 use std::{ops::ControlFlow, time::Duration};
 
+use ottla_advisor::why;
 use ottla_client::{
     AcknowledgeType, AcknowledgementMode, AcquireMode, Admin, AlterConfig, ClientConfig,
     ClientError, ConfigResource, Decompressor, NewTopic, Producer, ProducerConfig, ShareConsumer,
-    ShareConsumerConfig, TopicPartition, TransactionConfig, admin::why,
+    ShareConsumerConfig, TopicPartition, TransactionConfig,
 };
 
 use super::{POLL, create, produce, record, with_broker};

@@ -217,7 +217,8 @@ fn outcome(code: ErrorCode, message: Option<&str>) -> Result<Result<(), ClientEr
     }
 }
 
-pub(crate) fn request() -> DescribeQuorumRequest<'static> {
+/// A request for the state of the metadata quorum.
+pub fn request() -> DescribeQuorumRequest<'static> {
     DescribeQuorumRequest {
         topics: vec![describe_quorum_request::TopicData {
             topic_name: "__cluster_metadata".into(),
@@ -228,7 +229,8 @@ pub(crate) fn request() -> DescribeQuorumRequest<'static> {
     }
 }
 
-pub(crate) fn described(reply: &Reply) -> Result<Quorum, ClientError> {
+/// The quorum in the response to a [`request`].
+pub fn described(reply: &Reply) -> Result<Quorum, ClientError> {
     let response = reply.decode(DescribeQuorumResponse::decode)?;
     ClientError::check(response.error_code, response.error_message.as_deref())?;
     let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);

@@ -152,7 +152,8 @@ impl Admin {
     }
 
     /// Like [`group_lags`](Self::group_lags). Partitions that `absent` brokers lead count as leaderless.
-    pub(crate) async fn group_lags_without(
+    #[doc(hidden)]
+    pub async fn group_lags_without(
         &self,
         groups: &[GroupListing],
         absent: &BTreeSet<i32>,
@@ -214,11 +215,8 @@ impl Admin {
     }
 
     /// The groups with their own offsets, but without end offsets.
-    pub(crate) async fn positions(
-        &self,
-        kind: GroupKind,
-        groups: &[String],
-    ) -> GroupResults<GroupLag> {
+    #[doc(hidden)]
+    pub async fn positions(&self, kind: GroupKind, groups: &[String]) -> GroupResults<GroupLag> {
         let described = self.describe_groups(kind, groups);
         let (described, mut positions) = join(described, self.own_offsets(kind, groups)).await;
         let mut lags = GroupResults::new();
@@ -257,7 +255,8 @@ impl Admin {
         })
     }
 
-    pub(crate) async fn with_end_offsets(
+    #[doc(hidden)]
+    pub async fn with_end_offsets(
         &self,
         lags: GroupResults<GroupLag>,
         absent: &BTreeSet<i32>,

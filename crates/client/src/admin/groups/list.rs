@@ -115,7 +115,8 @@ impl Admin {
         Ok(groups.filter(|it| seen.insert(it.id.clone())).collect())
     }
 
-    pub(crate) async fn groups_of(
+    #[doc(hidden)]
+    pub async fn groups_of(
         &self,
         broker: i32,
         filter: &GroupFilter,

@@ -20,7 +20,7 @@ use crate::{
 
 /// A kind of request that the leaders of partitions answer.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct LeaderCall {
+pub struct LeaderCall {
     /// Name of the call in the text of a timeout.
     pub(crate) name: &'static str,
     /// Name of the API in that text.
@@ -61,12 +61,13 @@ impl LeaderCall {
 }
 
 /// A leader's answers for the partitions in one request.
-pub(crate) type Answers<T> = Vec<(TopicPartition, Result<T, ClientError>)>;
+pub type Answers<T> = Vec<(TopicPartition, Result<T, ClientError>)>;
 
 impl Admin {
     /// Runs `ask` for each leader of `partitions`, with its partitions in their order. Repeats it
     /// for those that fail with a transient error, until the API timeout has passed.
-    pub(crate) async fn ask_partition_leaders<I: Copy, T, F>(
+    #[doc(hidden)]
+    pub async fn ask_partition_leaders<I: Copy, T, F>(
         &self,
         call: LeaderCall,
         mut pending: BTreeMap<TopicPartition, I>,

@@ -178,7 +178,8 @@ impl Admin {
 /// The partitions to move on one broker, by target directory.
 type Targets<'a> = BTreeMap<&'a str, Vec<&'a TopicPartition>>;
 
-pub(crate) fn described(reply: &Reply) -> Result<Vec<LogDir>, ClientError> {
+/// The directories in a DescribeLogDirs response.
+pub fn described(reply: &Reply) -> Result<Vec<LogDir>, ClientError> {
     let response = reply.decode(DescribeLogDirsResponse::decode)?;
     ClientError::check(response.error_code, None)?;
     // Before version 3, an empty list is the only sign of a refusal.

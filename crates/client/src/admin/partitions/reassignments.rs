@@ -42,7 +42,7 @@ impl OngoingReassignment {
 }
 
 /// The brokers of `all` that are not among `others`, in their order.
-pub(crate) fn without(all: &[i32], others: &[i32]) -> Vec<i32> {
+pub fn without(all: &[i32], others: &[i32]) -> Vec<i32> {
     let kept = all.iter().filter(|id| !others.contains(id));
     kept.copied().collect()
 }
@@ -121,9 +121,8 @@ impl Admin {
     }
 }
 
-pub(crate) fn listed(
-    reply: &Reply,
-) -> Result<BTreeMap<TopicPartition, OngoingReassignment>, ClientError> {
+/// The reassignments in a ListPartitionReassignments response.
+pub fn listed(reply: &Reply) -> Result<BTreeMap<TopicPartition, OngoingReassignment>, ClientError> {
     let response = reply.decode(ListPartitionReassignmentsResponse::decode)?;
     ClientError::check(response.error_code, response.error_message.as_deref())?;
     let mut ongoing = BTreeMap::new();

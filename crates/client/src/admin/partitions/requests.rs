@@ -12,7 +12,7 @@ use crate::{Admin, Awaited, ClientError, Connection, TimedOut, cluster::Topics};
 pub(super) const PARTITIONS_PER_REQUEST: usize = 5000;
 
 /// Groups `entries` by topic, as requests list them. The entries of a topic must be adjacent.
-pub(crate) fn by_topic<'a, T>(
+pub fn by_topic<'a, T>(
     entries: impl IntoIterator<Item = (&'a TopicPartition, T)>,
 ) -> impl Iterator<Item = (&'a str, Vec<T>)> {
     let mut topics: Vec<(&str, Vec<T>)> = Vec::new();
@@ -73,7 +73,7 @@ impl Admin {
 }
 
 /// The next pause of a call that is repeated: twice the last, up to a second.
-pub(crate) fn longer(pause: Duration) -> Duration {
+pub fn longer(pause: Duration) -> Duration {
     (pause * 2).min(Duration::from_secs(1).max(pause))
 }
 

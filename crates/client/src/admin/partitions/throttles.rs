@@ -14,13 +14,13 @@ use super::reassignments::without;
 use crate::{Admin, AlterConfig, ClientError, ConfigResource};
 
 /// The topic keys that list the throttled replicas: for leaders, then for followers.
-pub(crate) const REPLICA_KEYS: [&str; 2] = [
+pub const REPLICA_KEYS: [&str; 2] = [
     "leader.replication.throttled.replicas",
     "follower.replication.throttled.replicas",
 ];
 
 /// The broker keys of the rates: for leaders, then for followers.
-pub(crate) const RATE_KEYS: [&str; 2] = [
+pub const RATE_KEYS: [&str; 2] = [
     "leader.replication.throttled.rate",
     "follower.replication.throttled.rate",
 ];
@@ -28,15 +28,15 @@ pub(crate) const RATE_KEYS: [&str; 2] = [
 const LOG_DIR_RATE_KEY: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 
 /// Changes to the configurations of topics and brokers.
-pub(crate) type Changes = BTreeMap<ConfigResource, Vec<AlterConfig>>;
+pub type Changes = BTreeMap<ConfigResource, Vec<AlterConfig>>;
 
 /// The brokers that send a partition in a move, and those that receive it.
-pub(crate) fn senders_and_receivers(from: &[i32], to: &[i32]) -> [Vec<i32>; 2] {
+pub fn senders_and_receivers(from: &[i32], to: &[i32]) -> [Vec<i32>; 2] {
     [from.to_vec(), without(to, from)]
 }
 
 /// A replica in a list of throttled replicas.
-pub(crate) fn list_entry(partition: &TopicPartition, broker: i32) -> String {
+pub fn list_entry(partition: &TopicPartition, broker: i32) -> String {
     format!("{}:{broker}", partition.partition)
 }
 
@@ -122,7 +122,8 @@ impl Admin {
         self.apply_changes(&all).await
     }
 
-    pub(crate) async fn apply_changes(&self, changes: &Changes) -> Result<(), ClientError> {
+    #[doc(hidden)]
+    pub async fn apply_changes(&self, changes: &Changes) -> Result<(), ClientError> {
         let results = self.alter_each_config(changes).await;
         results.into_values().collect()
     }

@@ -60,7 +60,8 @@ pub struct HangingTransaction {
 
 impl HangingTransaction {
     /// The open transaction of `producer`, if it has had no write for longer than `limit`.
-    pub(crate) fn suspect(
+    #[doc(hidden)]
+    pub fn suspect(
         partition: &TopicPartition,
         producer: ProducerState,
         now_ms: i64,
@@ -172,7 +173,8 @@ impl Admin {
     }
 
     /// Removes the transactions that a coordinator or a link will end. Fails if the ACLs may hide the ids of the rest.
-    pub(crate) async fn retain_uncoordinated(
+    #[doc(hidden)]
+    pub async fn retain_uncoordinated(
         &self,
         suspects: &mut Vec<HangingTransaction>,
     ) -> Result<(), SearchError> {

@@ -253,7 +253,7 @@ async fn write_marker(
 }
 
 /// One DescribeProducers request. `broker` is set if the caller chose the broker.
-pub(crate) async fn producers(
+pub async fn producers(
     connection: Arc<Connection>,
     batch: Vec<(TopicPartition, ())>,
     broker: Option<i32>,

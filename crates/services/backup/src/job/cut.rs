@@ -1,6 +1,6 @@
 //! The group offsets, log ends and remote segments of a new state.
 //!
-//! Responsible for relating them to the topics of the state. `ottla_client::admin::cut` reads them, and proves the cut.
+//! Responsible for relating them to the topics of the state. `crate::cut` reads them, and proves the cut.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -9,18 +9,15 @@ use std::{
     time::Duration,
 };
 
-use ottla_client::{
-    Admin, TopicPartition,
-    admin::cut::{ClusterCut, CutRequest, Doubt},
-};
-use ottla_tiering::{RemoteSegment, cut::UploadQuestion};
-use ottla_types::{Offset, Saturate, TopicId, text::Quoted};
-
 use crate::{
     Context, Error,
+    cut::{self, ClusterCut, CutRequest, Doubt},
     shares::Finished,
     state::{Bounds, Group, GroupOffset, Part, State},
 };
+use ottla_client::{Admin, TopicPartition};
+use ottla_tiering::{RemoteSegment, cut::UploadQuestion};
+use ottla_types::{Offset, Saturate, TopicId, text::Quoted};
 
 /// The time for which a round waits for the uploads that it has asked for.
 const UPLOAD_PATIENCE: Duration = Duration::from_secs(5);
@@ -96,7 +93,7 @@ async fn read_offsets(
     problems: &mut Vec<Error>,
 ) -> Cut {
     let request = request(state, wanted);
-    let read = admin.cut(&request).await;
+    let read = cut::take(admin, &request).await;
     let mut cut = Cut {
         ended_at: now(),
         ..Cut::default()
@@ -248,7 +245,7 @@ pub(super) async fn uploads(
             }
         }
     }
-    let mut answers = admin.uploads(questions.clone(), UPLOAD_PATIENCE).await;
+    let mut answers = cut::uploads(admin, questions.clone(), UPLOAD_PATIENCE).await;
     let results = questions.into_iter().filter_map(|(name, question)| {
         let answer = match &mut answers {
             Ok(answers) => answers.remove(&name)?,

@@ -3,12 +3,10 @@
 use std::{collections::BTreeMap, fmt::Display, ops::Range, sync::Arc};
 
 use futures_util::future::{join_all, join3, join4};
+use ottla_advisor::health::Health;
 use ottla_client::{
     Admin, ClientError, ClusterMetadata, ErrorCode, TopicPartition,
-    admin::{
-        groups::{GroupKind, GroupLag, GroupStatus, PartitionLag, Waiting},
-        health::Health,
-    },
+    admin::groups::{GroupKind, GroupLag, GroupStatus, PartitionLag, Waiting},
 };
 use tokio::time::timeout;
 

@@ -2,12 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use ottla_advisor::health::{Health, Status};
 use ottla_client::{
     PartitionMetadata,
-    admin::{
-        groups::{GroupDescription, GroupState},
-        health::{Health, Status},
-    },
+    admin::groups::{GroupDescription, GroupState},
 };
 use ottla_metrics::{Metric, Scrape, catalog::cluster};
 

@@ -4,7 +4,8 @@ mod quorum;
 
 use askama::Template;
 use axum::{Router, response::Response};
-use ottla_client::{ConfigResource, admin::health::Health};
+use ottla_advisor::health::Health;
+use ottla_client::ConfigResource;
 
 pub(super) use self::quorum::QuorumTable;
 use super::configs::{self, ConfigTable};

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use askama::Template;
 use axum::{Router, response::Response};
-use ottla_client::admin::health::Health;
+use ottla_advisor::health::Health;
 use ottla_types::Saturate;
 
 use super::brokers::{BrokerTable, QuorumTable};

@@ -12,7 +12,7 @@ mod runs;
 use std::sync::Arc;
 
 use axum::{Extension, Router, http::StatusCode};
-use ottla_client::admin::balance::{BalanceError, Goal};
+use ottla_advisor::balance::{BalanceError, Goal};
 
 use crate::{
     command::CommandLine,

@@ -7,11 +7,14 @@ use std::{
 };
 
 use axum::http::StatusCode;
+use ottla_advisor::{
+    health::{Health, PartitionState},
+    overview::readings_of,
+};
 use ottla_client::{
     Admin, ClusterMetadata,
     admin::{
         groups::{GroupLag, GroupListing},
-        health::{Health, PartitionState},
         partitions::LogDir,
     },
 };
@@ -38,7 +41,7 @@ impl Snapshot {
         let names = Vec::from_iter(metadata.topics.keys().map(|it| &**it));
         let (owners, readings, missing) = tokio::join!(
             timeout(OWNER_PATIENCE, admin.system_topics(&names)),
-            admin.readings_of(&metadata, health),
+            readings_of(admin, &metadata, health),
             missing_groups(admin, health)
         );
         let mut snapshot = Self::of(began, &metadata, health);

@@ -1,7 +1,7 @@
 //! The text of `ottla why`.
 
 use askama::Template;
-use ottla_client::admin::why::{Diagnosis, Step};
+use ottla_advisor::why::{Diagnosis, Step};
 
 use crate::{command::CommandLine, visit::Visit};
 

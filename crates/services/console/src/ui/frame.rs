@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use askama::Template;
-use ottla_client::admin::health::{Health, Status};
+use ottla_advisor::health::{Health, Status};
 
 use super::Verdict;
 use crate::{session::Receipt, snapshot::Snapshot, verdicts::lacks_controller, visit::Visit};

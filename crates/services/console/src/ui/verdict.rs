@@ -1,7 +1,7 @@
 //! The banner with the health verdict, and the badges of its parts.
 
 use askama::Template;
-use ottla_client::admin::health::{BrokerState, Check, CheckResult, Health, Status};
+use ottla_advisor::health::{BrokerState, Check, CheckResult, Health, Status};
 use ottla_types::text::Quoted;
 
 use super::Explanation;

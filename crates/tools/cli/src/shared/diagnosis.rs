@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use ottla_advisor::{
+    health::{CheckResult, Health, Monitor},
+    why::{Diagnosis, Finding, Step},
+};
 use ottla_client::{
     Admin, Notices,
-    admin::{
-        health::{CheckResult, Health, Monitor},
-        scrub::{DamagedRange, ScrubReport, SetAsideRecords},
-        why::{Diagnosis, Finding, Step},
-    },
+    admin::scrub::{DamagedRange, ScrubReport, SetAsideRecords},
 };
 use ottla_types::{Saturate, loss::Loss};
 use serde_json::{Value, json};

@@ -10,10 +10,8 @@ mod watch;
 use std::cell::Cell;
 
 pub(crate) use options::{Options, rate};
-use ottla_client::{
-    Admin,
-    admin::balance::{BalanceError, Goal, Plan, Run},
-};
+use ottla_advisor::balance::{BalanceError, Balancer, Goal, Plan, Run};
+use ottla_client::Admin;
 use ottla_types::text::{counted, shell_word};
 use serde_json::json;
 use watch::Watch;
@@ -103,8 +101,7 @@ impl Command<'_> {
                 "Broker {id} cannot be both drained and excluded."
             )));
         }
-        let run = self
-            .admin
+        let run = Balancer::new(&self.admin)
             .unfinished_run()
             .await
             .map_err(|it| explain(it, self.options))?;
@@ -143,7 +140,8 @@ impl Command<'_> {
                 throttle = throttle.or_else(|| run.throttle());
                 self.say(&format!("Resuming `{}`.", described(run.goal())));
                 is_running.set(true);
-                let finish = self.admin.finish_run(run, throttle, |it| watch.on(it));
+                let finish =
+                    Balancer::new(&self.admin).finish_run(run, throttle, |it| watch.on(it));
                 let result = finish.await;
                 watch.end();
                 is_running.set(matches!(result, Err(BalanceError::Client(_))));
@@ -163,7 +161,7 @@ impl Command<'_> {
             self.say(&print::throttle(throttle));
         }
         is_running.set(!plan.moves.is_empty());
-        let execution = self.admin.execute_plan(&plan, throttle, |it| watch.on(it));
+        let execution = Balancer::new(&self.admin).execute_plan(&plan, throttle, |it| watch.on(it));
         let result = execution.await;
         watch.end();
         is_running.set(is_running.get() && matches!(result, Err(BalanceError::Client(_))));
@@ -189,7 +187,7 @@ impl Command<'_> {
     }
 
     async fn plan(&self, goal: &Goal) -> Result<Plan, Exception> {
-        self.admin
+        Balancer::new(&self.admin)
             .plan(goal)
             .await
             .map_err(|it| explain(it, self.options))
@@ -222,7 +220,9 @@ impl Command<'_> {
         let mut watch = Watch::new(self.io, self.options.output);
         let mut moves = Vec::new();
         if let Some(run) = run {
-            let reverted = self.admin.cancel_run(run, |it| watch.on(it)).await;
+            let reverted = Balancer::new(&self.admin)
+                .cancel_run(run, |it| watch.on(it))
+                .await;
             moves = reverted.map_err(|it| explain(it, self.options))?;
         }
         match (self.options.output, run) {

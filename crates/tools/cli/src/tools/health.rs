@@ -7,7 +7,7 @@ use std::{ffi::OsString, time::Duration};
 
 use clap::{CommandFactory as _, Parser, value_parser};
 use jiff::Timestamp;
-use ottla_client::admin::health::{self, Answer, Health, NodeAnswer, Status};
+use ottla_advisor::health::{self, Answer, Health, NodeAnswer, Status};
 
 use crate::{
     args::syntax::{Syntax, parse_clap},

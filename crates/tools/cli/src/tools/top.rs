@@ -11,7 +11,7 @@ mod view;
 use std::{ffi::OsString, time::Duration};
 
 use clap::{CommandFactory as _, Parser};
-use ottla_client::admin::overview::Load;
+use ottla_advisor::overview::Load;
 use serde_json::{Value, json};
 
 use crate::{

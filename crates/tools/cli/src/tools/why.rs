@@ -3,7 +3,7 @@
 use std::{ffi::OsString, net::IpAddr, time::Duration};
 
 use clap::{Args, CommandFactory as _, Parser, Subcommand, value_parser};
-use ottla_client::admin::{
+use ottla_advisor::{
     health::Status,
     why::{self, Access},
 };

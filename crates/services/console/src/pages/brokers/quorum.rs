@@ -4,10 +4,8 @@ use std::collections::BTreeMap;
 
 use askama::Template;
 use axum::http::StatusCode;
-use ottla_client::admin::{
-    cluster::Quorum,
-    health::{BrokerState, Check, Health, Voters},
-};
+use ottla_advisor::health::{BrokerState, Check, Health, Voters};
+use ottla_client::admin::cluster::Quorum;
 
 use crate::{
     error::{Error, Result},

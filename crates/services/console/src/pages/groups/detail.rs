@@ -5,13 +5,11 @@ use std::{collections::BTreeMap, time::Duration};
 use askama::Template;
 use axum::response::Response;
 use futures_util::future::join;
+use ottla_advisor::why;
 use ottla_client::{
     TopicPartition,
-    admin::{
-        groups::{
-            GroupDescription, GroupLag, GroupMember, GroupStatus, GroupVerdict, PartitionLag, Tasks,
-        },
-        why,
+    admin::groups::{
+        GroupDescription, GroupLag, GroupMember, GroupStatus, GroupVerdict, PartitionLag, Tasks,
     },
 };
 

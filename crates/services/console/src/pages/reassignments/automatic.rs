@@ -1,7 +1,7 @@
 //! Pauses the automatic mode, or ends the pause.
 
 use axum::response::Response;
-use ottla_client::admin::balance::auto::Mode;
+use ottla_advisor::balance::{Balancer, auto::Mode};
 
 use super::PATH;
 use crate::{
@@ -33,7 +33,9 @@ pub(super) async fn set_mode(visit: Visit, form: Fields) -> Result<Response> {
         .warning(effect)
         .command(visit.command("balance").option("--auto", action));
     let action = async {
-        visit.admin().set_automatic_mode(mode).await?;
+        Balancer::new(visit.admin())
+            .set_automatic_mode(mode)
+            .await?;
         Ok(Done::new(
             format!("Automatic balancing is {}.", mode.name()),
             PATH,

@@ -1,7 +1,7 @@
 //! The table that shows each broker before and after a plan.
 
 use askama::Template;
-use ottla_client::admin::balance::{BrokerChange, Load, Plan, Skew};
+use ottla_advisor::balance::{BrokerChange, Load, Plan, Skew};
 
 use crate::format;
 

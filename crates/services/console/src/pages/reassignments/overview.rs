@@ -8,16 +8,15 @@ use std::{
 use askama::Template;
 use axum::{Extension, response::Response};
 use futures_util::future::join5;
-use ottla_client::{
-    Admin, ClusterMetadata, TopicPartition,
-    admin::{
-        balance::{
-            Damage, Run,
-            auto::{Mode, Status},
-        },
-        health::{BrokerState, Health, PartitionState},
-        partitions::OngoingReassignment,
+use ottla_advisor::{
+    balance::{
+        Balancer, Damage, Run,
+        auto::{Mode, Status},
     },
+    health::{BrokerState, Health, PartitionState},
+};
+use ottla_client::{
+    Admin, ClusterMetadata, TopicPartition, admin::partitions::OngoingReassignment,
 };
 
 use super::{
@@ -137,8 +136,8 @@ pub(super) async fn show(visit: Visit, Extension(runs): Extension<Arc<Runs>>) ->
             visit.check_controller()?;
             Ok::<_, Error>(admin.list_partition_reassignments().await?)
         },
-        admin.unfinished_run(),
-        admin.automatic_status(),
+        Balancer::new(admin).unfinished_run(),
+        Balancer::new(admin).automatic_status(),
         admin.drained_brokers(),
     )
     .await;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use askama::Template;
 use axum::{Extension, http::StatusCode, response::Response};
-use ottla_client::admin::balance::{BalanceError, DEFAULT_THROTTLE, Goal, Move, Plan, Run};
+use ottla_advisor::balance::{BalanceError, Balancer, DEFAULT_THROTTLE, Goal, Move, Plan, Run};
 
 use super::{
     PATH, command,
@@ -124,7 +124,7 @@ pub(super) async fn show(visit: Visit, Extension(runs): Extension<Arc<Runs>>) ->
     let planned = async {
         let (goal, throttle) = (goal(&visit.query)?, throttle(&visit.query)?);
         visit.check_controller()?;
-        Ok::<_, Error>((visit.admin().plan(&goal).await?, throttle))
+        Ok::<_, Error>((Balancer::new(visit.admin()).plan(&goal).await?, throttle))
     };
     let planned = planned.await;
     let mut list = visit.listing("name");
@@ -180,7 +180,7 @@ pub(super) async fn start(
     form: Fields,
 ) -> Result<Response> {
     let throttle = throttle(&form)?;
-    if let Some(run) = visit.admin().unfinished_run().await? {
+    if let Some(run) = Balancer::new(visit.admin()).unfinished_run().await? {
         return Err(BalanceError::Unfinished(Box::new(run)).into());
     }
     let plan = runs.take_offer(form.text("plan"), owner(&visit));
@@ -225,7 +225,7 @@ fn describe(visit: &Visit, title: &str, run: &Run, option: &str) -> Change {
 
 /// The cluster's run.
 async fn recorded_run(visit: &Visit) -> Result<Run> {
-    let run = visit.admin().unfinished_run().await?;
+    let run = Balancer::new(visit.admin()).unfinished_run().await?;
     run.ok_or_else(|| {
         Error::not_found("There is no unfinished balance or drain. It may have just ended.")
     })
@@ -300,7 +300,7 @@ pub(super) async fn reopen(visit: Visit, form: Fields) -> Result<Response> {
         .warning("New topics and the next balance put replicas on it again.")
         .command(command(&visit, &Goal::drain([id])).arg("--undo"));
     let action = async {
-        visit.admin().undo_drain(id).await?;
+        Balancer::new(visit.admin()).undo_drain(id).await?;
         Ok(Done::new(
             format!("Broker {id} is no longer drained."),
             PATH,

@@ -5,10 +5,8 @@
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
-use ottla_client::{
-    Admin,
-    admin::balance::{BalanceError, Event, Goal, Plan, Progress, Run},
-};
+use ottla_advisor::balance::{BalanceError, Balancer, Event, Goal, Plan, Progress, Run};
+use ottla_client::Admin;
 use ottla_types::text::{Quoted, counted};
 use parking_lot::Mutex;
 use tokio::{task::JoinHandle, time::Instant};
@@ -162,16 +160,16 @@ impl Runs {
         let mut reverted = 0;
         if self.report(person).is_none() {
             // The task of another person stops only after the cluster has accepted this person's cancellation.
-            reverted = admin.cancel_run(run, drop).await?.len();
+            reverted = Balancer::new(admin).cancel_run(run, drop).await?.len();
         }
         self.stop().await;
         // The task may have begun another wave before it stopped.
-        if let Some(run) = admin
+        if let Some(run) = Balancer::new(admin)
             .unfinished_run()
             .await?
             .filter(|it| it.goal() == run.goal())
         {
-            reverted += admin.cancel_run(&run, drop).await?.len();
+            reverted += Balancer::new(admin).cancel_run(&run, drop).await?.len();
         }
         Ok(reverted)
     }
@@ -251,11 +249,13 @@ async fn perform(
         Work::Resume(run) => {
             let goal = run.goal().clone();
             throttle = throttle.or_else(|| run.throttle());
-            admin.finish_run(run, throttle, note).await?;
-            admin.plan(&goal).await?
+            Balancer::new(admin).finish_run(run, throttle, note).await?;
+            Balancer::new(admin).plan(&goal).await?
         }
     };
-    admin.execute_plan(&plan, throttle, note).await?;
+    Balancer::new(admin)
+        .execute_plan(&plan, throttle, note)
+        .await?;
     if plan.goal.drained.is_empty() {
         return Ok(Outcome::Done);
     }

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use askama::Template;
 use axum::response::Response;
-use ottla_client::admin::why::{self, Access};
+use ottla_advisor::why::{self, Access};
 
 use super::acl_fields::{self, KINDS};
 use crate::{

@@ -2,10 +2,8 @@
 
 use askama::Template;
 use axum::response::Response;
-use ottla_client::{
-    PartitionMetadata,
-    admin::{health::PartitionState, tiering::PartitionReport},
-};
+use ottla_advisor::{health::PartitionState, tiering::PartitionReport};
+use ottla_client::PartitionMetadata;
 
 use super::{
     describe::Described,

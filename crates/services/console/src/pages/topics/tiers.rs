@@ -4,10 +4,8 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use axum::http::StatusCode;
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
-use ottla_client::{
-    Admin, ClientError, ConfigEntry, ConfigResource, TopicPartition,
-    admin::tiering::{PartitionReport, TieringReport},
-};
+use ottla_advisor::tiering::{self, PartitionReport, TieringReport};
+use ottla_client::{Admin, ClientError, ConfigEntry, ConfigResource, TopicPartition};
 use ottla_types::Saturate;
 use tokio::time::{Instant, timeout_at};
 
@@ -58,7 +56,7 @@ impl Tiers {
         }
         let mut answers = FuturesUnordered::new();
         for (&leader, partitions) in &led {
-            let answer = timeout_at(deadline, admin.describe_tiering(leader, partitions));
+            let answer = timeout_at(deadline, tiering::describe(admin, leader, partitions));
             answers.push(async move { (leader, answer.await.ok()) });
         }
         let topics = BTreeMap::from_iter(topics.iter().copied());

@@ -1,7 +1,10 @@
 //! `ottla balance --auto`: shows or sets the automatic mode.
 
-use ottla_client::admin::{
-    balance::auto::{Mode, Status},
+use ottla_advisor::{
+    balance::{
+        Balancer,
+        auto::{Mode, Status},
+    },
     health::Monitor,
 };
 use ottla_types::text::Escaped;
@@ -47,13 +50,13 @@ pub(crate) fn run(options: &Options, action: Action, io: &Io) -> i32 {
                         health.headline()
                     ));
                 }
-                return admin.automatic_status().await;
+                return Balancer::new(&admin).automatic_status().await;
             }
             Action::On => Mode::On,
             Action::Pause => Mode::Paused,
             Action::Off => Mode::Off,
         };
-        admin.set_automatic_mode(mode).await
+        Balancer::new(&admin).set_automatic_mode(mode).await
     };
     runtime::run_with_signals(io, async |mut signals| {
         let result = tokio::select! {

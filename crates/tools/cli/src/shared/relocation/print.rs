@@ -1,12 +1,10 @@
 //! A plan as text and as JSON.
 
-use ottla_client::{
-    TopicPartition,
-    admin::{
-        balance::{DEFAULT_THROTTLE, Load, Move, Plan},
-        tiering::METADATA_TOPIC,
-    },
+use ottla_advisor::{
+    balance::{DEFAULT_THROTTLE, Load, Move, Plan},
+    tiering::METADATA_TOPIC,
 };
+use ottla_client::TopicPartition;
 use ottla_types::text::{counted, size};
 use serde_json::{Value, json};
 

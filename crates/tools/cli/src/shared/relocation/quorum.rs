@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use ottla_client::{
-    Admin,
-    admin::{health::Monitor, why::Cause},
-};
+use ottla_advisor::{health::Monitor, why::Cause};
+use ottla_client::Admin;
 use tokio::time::{sleep, timeout};
 
 /// The time between two requests to the controller, and the time for its answer.

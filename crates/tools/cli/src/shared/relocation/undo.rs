@@ -1,6 +1,7 @@
 //! `ottla drain --undo`: opens drained brokers to new replicas again.
 
-use ottla_client::{Admin, admin::balance::BalanceError};
+use ottla_advisor::balance::{BalanceError, Balancer};
+use ottla_client::Admin;
 use serde_json::json;
 
 use super::{Options, explain, quorum, refusal};
@@ -37,7 +38,7 @@ async fn reopen(
     let (mut drained, mut reopened) = (admin.drained_brokers().await?, Vec::new());
     for id in brokers {
         let line = if drained.remove(id) {
-            admin.undo_drain(*id).await?;
+            Balancer::new(admin).undo_drain(*id).await?;
             reopened.push(id);
             let cluster = options.connection.shell_options();
             format!(

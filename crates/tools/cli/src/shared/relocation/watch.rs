@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use indicatif::ProgressBar;
-use ottla_client::admin::balance::{Event, Progress};
+use ottla_advisor::balance::{Event, Progress};
 use ottla_types::text::{by_count, counted, size};
 use tokio::time::Instant;
 

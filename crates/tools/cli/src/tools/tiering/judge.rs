@@ -7,7 +7,8 @@ use std::{
 };
 
 use jiff::Timestamp;
-use ottla_client::{ClientError, ErrorCode, TopicPartition, admin::health::Status};
+use ottla_advisor::health::Status;
+use ottla_client::{ClientError, ErrorCode, TopicPartition};
 use ottla_objects::{
     ObjectName,
     holds::{self, Note},

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use jiff::Timestamp;
-use ottla_client::admin::health::Status;
+use ottla_advisor::health::Status;
 use ottla_types::text::{Escaped, counted};
 use serde_json::{Value, json};
 

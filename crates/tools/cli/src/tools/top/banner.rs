@@ -1,6 +1,6 @@
 //! The verdict at the top of the screen of `ottla top`.
 
-use ottla_client::admin::health::{Health, Status};
+use ottla_advisor::health::{Health, Status};
 use ratatui::{
     style::{Style, Stylize as _},
     text::{Line, Span},

@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use ottla_client::admin::overview::{Overview, PartitionOverview};
+use ottla_advisor::overview::{Overview, PartitionOverview};
 
 use super::tables::{
     Order, Row, Subject, Table, byte_rate, bytes, count, name, or_dash, rate, whole,

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use ottla_client::{
-    Admin, ClientError,
-    admin::{health::Health, overview::Overview},
+use ottla_advisor::{
+    health::Health,
+    overview::{Overview, overview_after},
 };
+use ottla_client::{Admin, ClientError};
 
 #[derive(Clone, Debug)]
 pub(super) struct Snapshot {
@@ -20,9 +21,7 @@ impl Snapshot {
         health: Health,
         earlier: Option<&Self>,
     ) -> Result<Self, ClientError> {
-        let overview = admin
-            .overview_after(&health, earlier.map(|it| &it.overview))
-            .await?;
+        let overview = overview_after(admin, &health, earlier.map(|it| &it.overview)).await?;
         Ok(Self { health, overview })
     }
 }

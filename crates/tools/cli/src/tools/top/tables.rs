@@ -2,14 +2,11 @@
 
 use std::cmp::Reverse;
 
-use ottla_client::{
-    BrokerNode, TopicPartition,
-    admin::{
-        groups::GroupLag,
-        health::{BrokerState, Health},
-        overview::{Load, Overview},
-    },
+use ottla_advisor::{
+    health::{BrokerState, Health},
+    overview::{Load, Overview},
 };
+use ottla_client::{BrokerNode, TopicPartition, admin::groups::GroupLag};
 use ottla_types::text::{Escaped, grouped, size};
 
 use super::snapshot::{Sizes, Snapshot};

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use ottla_client::admin::health::Health;
+use ottla_advisor::health::Health;
 use ratatui::{
     Frame,
     crossterm::event::KeyEvent,
