@@ -31,7 +31,7 @@ use ottla_benches::{
     load::{self, Fill, Pace, Plan, Work},
     produce,
 };
-use ottla_broker::{Broker, Options};
+use ottla_broker::{AdminDefaults, Broker, Options};
 use ottla_config::Sources;
 use ottla_protocol::messages::{
     AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, DeleteTopicsRequest,
@@ -175,7 +175,12 @@ impl Bench {
             loggers: Arc::default(),
         };
         let disk = StallingFileSystem::new(Arc::new(OsFileSystem));
-        let broker = Broker::start_on(Arc::new(disk.clone()), options)?;
+        let broker = Broker::start_with(
+            Arc::new(disk.clone()),
+            options,
+            &AdminDefaults::default(),
+            || false,
+        )?;
         let plaintext = |(name, _): &&(String, SocketAddr)| name == "PLAINTEXT";
         let (_, address) = *broker
             .addresses()

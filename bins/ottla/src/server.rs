@@ -16,7 +16,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_broker::{AdminDefaults, Broker, Loggers, Options};
+use ottla_broker::{AdminDefaults, Broker, Loggers, Options, OsFileSystem};
 use ottla_cli::{Io, KAFKA_VERSION};
 use ottla_config::{
     ConfigError, Loaded, Properties, Sources, Warning, default_log_dir, parse_override,
@@ -147,7 +147,9 @@ fn start(
         cluster_id: loaded.cluster_id,
         loggers,
     };
-    let broker = Broker::start_server(options, &defaults, || signals.were_received());
+    let broker = Broker::start_with(Arc::new(OsFileSystem), options, &defaults, || {
+        signals.were_received()
+    });
     let broker = broker.map_err(|error| Failure {
         is_permanent: failure::is_permanent(&error),
         reason: if error.is_unformatted() {

@@ -2,7 +2,7 @@
 
 use std::{fmt, net::SocketAddr};
 
-/// The HTTP ports of a node beyond its configuration, for [`Broker::start_server`](crate::Broker::start_server). By
+/// The HTTP ports of a node beyond its configuration, for [`Broker::start_with`](crate::Broker::start_with). By
 /// default there are none.
 #[derive(Clone, Default)]
 #[non_exhaustive]

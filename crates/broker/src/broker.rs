@@ -87,7 +87,7 @@ impl Broker {
     /// # Errors
     /// When a log directory, a listener or the metadata log cannot be used.
     pub fn start(options: Options) -> Result<Self, StartError> {
-        Self::start_on(Arc::new(OsFileSystem), options)
+        Self::start_unless(options, || false)
     }
 
     /// Like [`Self::start`], but cancels the start if `is_stopped` returns true: at once while it waits for other
@@ -100,31 +100,29 @@ impl Broker {
         options: Options,
         is_stopped: impl Fn() -> bool,
     ) -> Result<Self, StartError> {
-        Self::start_server(options, &AdminDefaults::default(), is_stopped)
+        Self::start_with(
+            Arc::new(OsFileSystem),
+            options,
+            &AdminDefaults::default(),
+            is_stopped,
+        )
     }
 
-    /// Like [`Self::start_unless`], with HTTP ports that need no setting.
+    /// Like [`Self::start_unless`], with the log directories on `fs`, and with HTTP ports that need no setting.
     ///
     /// # Errors
     /// The errors of [`Self::start_unless`].
-    pub fn start_server(
+    pub fn start_with(
+        fs: Arc<dyn FileSystem>,
         options: Options,
         defaults: &AdminDefaults,
         is_stopped: impl Fn() -> bool,
     ) -> Result<Self, StartError> {
-        Self::start_with(Arc::new(OsFileSystem), options, defaults, None, is_stopped)
-    }
-
-    /// Like [`Self::start`], with the log directories on `fs` instead of the file system of the machine.
-    ///
-    /// # Errors
-    /// The errors of [`Self::start`].
-    pub fn start_on(fs: Arc<dyn FileSystem>, options: Options) -> Result<Self, StartError> {
-        Self::start_with(fs, options, &AdminDefaults::default(), None, || false)
+        Self::launch(fs, options, defaults, None, is_stopped)
     }
 
     /// Starts a node that owns its process, unless it is a `guest`.
-    pub(crate) fn start_with(
+    pub(crate) fn launch(
         fs: Arc<dyn FileSystem>,
         options: Options,
         defaults: &AdminDefaults,

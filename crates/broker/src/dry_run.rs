@@ -77,7 +77,7 @@ pub struct DryRun {
 }
 
 impl DryRun {
-    /// Runs the steps of [`Broker::start_server`](crate::Broker::start_server) up to the first contact with other
+    /// Runs the steps of [`Broker::start_with`](crate::Broker::start_with) up to the first contact with other
     /// nodes.
     #[must_use]
     pub fn of(options: &Options, defaults: &AdminDefaults, scope: DryRunScope) -> Self {

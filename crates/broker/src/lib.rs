@@ -87,6 +87,7 @@ pub use ottla_config::SecurityProtocol;
 #[doc(hidden)]
 pub use ottla_net::refuse_shadowing;
 pub use ottla_node::{LogLevel, Loggers};
+pub use ottla_storage::fs::OsFileSystem;
 
 /// Runs the code in the manual as doctests.
 #[cfg(doctest)]

@@ -119,6 +119,7 @@ impl Coordinator {
     }
 
     /// Like [`Self::try_new`], but accepts any settings.
+    #[doc(hidden)]
     #[must_use]
     pub fn new(config: GroupConfig, seed: u64) -> Self {
         Self {

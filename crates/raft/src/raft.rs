@@ -101,6 +101,7 @@ impl Raft {
     ///
     /// # Panics
     /// If the epochs or snapshots of the log contradict its offsets, since the node could then lose committed records.
+    #[doc(hidden)]
     #[must_use]
     pub fn new(start: RaftStart) -> Self {
         Self::with_precautions(start, None, FirstElection::Unguarded)

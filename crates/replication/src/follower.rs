@@ -108,6 +108,7 @@ impl Follower {
 
     /// Like [`Self::try_new`], but accepts any state. Offsets are limited to the log. Without `last_epoch`, the leader cannot
     /// find a divergence, so use that only for records from before Kafka 0.11.
+    #[doc(hidden)]
     #[must_use]
     pub fn new(start: FollowerStart) -> Self {
         Self {

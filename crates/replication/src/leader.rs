@@ -164,6 +164,7 @@ impl Leader {
 
     /// Like [`Self::try_new`], but accepts any state. Offsets are limited to the log end, and each member of the in-sync set
     /// counts as a replica.
+    #[doc(hidden)]
     #[must_use]
     pub fn new(start: LeaderStart) -> Self {
         let mut leader = Self {

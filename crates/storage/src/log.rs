@@ -68,6 +68,7 @@ mod tiered;
 mod truncate;
 mod trust;
 mod unread;
+mod views;
 
 pub use append::Appended;
 pub use changed_files::ChangedFiles;
@@ -115,6 +116,7 @@ pub use tiered::{
     seal::{SealedSegment, SegmentReader, SegmentSummary},
 };
 pub use unread::{DeletedRecords, Unread};
+pub use views::{Cleaning, Repair, Tiering};
 
 /// The log of one partition. All methods may be called from any thread.
 ///

@@ -57,12 +57,12 @@
 //! ```
 //! use std::{ops::ControlFlow, sync::Arc};
 //!
-//! use ottla_storage::{Log, LogConfig, Now, Offset, RecordDraft, fs::MemoryFileSystem};
+//! use ottla_storage::{Log, LogConfig, Now, Offset, OpenState, RecordDraft, fs::MemoryFileSystem};
 //!
 //! // A program's tests need no disk. Outside of them this is `Log::open_dir(dir, config)`.
 //! let fs = Arc::new(MemoryFileSystem::new());
 //! let config = LogConfig { segment_bytes: 1000, retention_bytes: 3000, ..LogConfig::default() };
-//! let (log, _) = Log::open_dir_in(fs, "/jobs", config)?;
+//! let (log, _) = Log::open(fs, "/jobs".into(), config, OpenState::default())?;
 //!
 //! let now = Now::from(std::time::SystemTime::now());
 //! for job in 0..100_u8 {
@@ -126,7 +126,7 @@
 //! ```
 //!
 //! With tiered storage, [`OpenMode::Tiered`] opens a log whose first records are only in a remote
-//! store. [`Log::seal_segment`] gives the parts of an upload, and [`Log::apply_local_retention`]
+//! store. [`Tiering::seal_segment`] gives the parts of an upload, and [`Tiering::apply_local_retention`]
 //! removes uploaded segments without moving the log start offset.
 //!
 //! This crate does not handle requests, replication or access control.
@@ -146,10 +146,10 @@ pub use ottla_types::{
 pub use ottla_wire::Chunk;
 
 pub use crate::log::{
-    AbortedTransaction, AppendError, Appended, CleanError, CleanTools, Cleaned, Cut, Dirtiness,
-    LocalRetention, Log, LogConfig, LogSlice, LogSummary, OffsetMap, OffsetMapFull, OpenError,
-    OpenMode, OpenOptions, OpenState, ProducerBatch, ProducerState, ReadError, Recovered,
-    RestartError, SealedSegment, SegmentReader, SegmentSummary, StorageError, Throttle,
-    TimestampedOffset, UnverifiedBatch, Verification, VerificationGuard, close_together,
-    next_to_clean, sync_together,
+    AbortedTransaction, AppendError, Appended, CleanError, CleanTools, Cleaned, Cleaning, Cut,
+    Dirtiness, LocalRetention, Log, LogConfig, LogSlice, LogSummary, OffsetMap, OffsetMapFull,
+    OpenError, OpenMode, OpenOptions, OpenState, ProducerBatch, ProducerState, ReadError,
+    Recovered, Repair, RestartError, SealedSegment, SegmentReader, SegmentSummary, StorageError,
+    Throttle, Tiering, TimestampedOffset, UnverifiedBatch, Verification, VerificationGuard,
+    close_together, next_to_clean, sync_together,
 };

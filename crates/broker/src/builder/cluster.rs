@@ -300,7 +300,7 @@ impl EmbeddedCluster {
                 loggers: self.loggers.clone().unwrap_or_default(),
             };
             let is_stopped = || error.get().is_some() || deadline.has_passed();
-            match Broker::start_with(
+            match Broker::launch(
                 Arc::clone(&self.fs),
                 options,
                 &crate::admin_defaults::AdminDefaults::default(),

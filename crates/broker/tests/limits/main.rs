@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_broker::{Broker, Options};
+use ottla_broker::{AdminDefaults, Broker, Options};
 use ottla_config::Sources;
 use ottla_protocol::{
     ApiKey, Request, encode_request,
@@ -244,7 +244,13 @@ fn within_few_descriptors() {
     let metadata = home.path().join("metadata").display().to_string();
     let settings = [("log.dirs", &*log_dirs), ("metadata.log.dir", &*metadata)];
     let disk = StallingFileSystem::new(Arc::new(OsFileSystem));
-    let broker = Broker::start_on(Arc::new(disk.clone()), options(&home, &settings)).unwrap();
+    let broker = Broker::start_with(
+        Arc::new(disk.clone()),
+        options(&home, &settings),
+        &AdminDefaults::default(),
+        || false,
+    )
+    .unwrap();
     let mut connect = || {
         let socket = sockets.next().unwrap();
         socket.connect(&address(&broker, "CLIENTS").into()).unwrap();

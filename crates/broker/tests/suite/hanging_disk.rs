@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_broker::{Broker, Options};
+use ottla_broker::{AdminDefaults, Broker, Options};
 use ottla_config::Sources;
 use ottla_protocol::{
     Request, encode_request,
@@ -93,7 +93,13 @@ impl Node {
             cluster_id,
             loggers: Arc::default(),
         };
-        let broker = Broker::start_on(Arc::new(disk.clone()), options).unwrap();
+        let broker = Broker::start_with(
+            Arc::new(disk.clone()),
+            options,
+            &AdminDefaults::default(),
+            || false,
+        )
+        .unwrap();
         Self { disk, broker }
     }
 

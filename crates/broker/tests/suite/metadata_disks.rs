@@ -3,7 +3,7 @@
 use std::{io, path::Path, sync::Arc};
 
 use ottla_advisor::health::Monitor;
-use ottla_broker::{Broker, Options};
+use ottla_broker::{AdminDefaults, Broker, Options};
 use ottla_client::{Admin, ClientConfig};
 use ottla_config::Sources;
 use ottla_storage::fs::{
@@ -78,7 +78,13 @@ fn start(home: &Path, settings: &str) -> Broker {
         cluster_id: Some("q1Sh-9_ISia_zwGINzRvyQ".to_owned()),
         loggers: Arc::default(),
     };
-    Broker::start_on(Arc::new(NearlyFull(OsFileSystem)), options).unwrap()
+    Broker::start_with(
+        Arc::new(NearlyFull(OsFileSystem)),
+        options,
+        &AdminDefaults::default(),
+        || false,
+    )
+    .unwrap()
 }
 
 #[test]

@@ -3,10 +3,11 @@
 mod security;
 mod topic;
 
-use std::{collections::BTreeMap, net::TcpListener, thread, time::Duration};
+use std::{collections::BTreeMap, net::TcpListener, sync::Arc, thread, time::Duration};
 
 use ottla_broker::{AdminDefaults, Broker, EmbeddedCluster};
 use ottla_client::{Admin, ClientConfig};
+use ottla_storage::fs::OsFileSystem;
 use ottla_tls::{Settings, https_agent};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -165,7 +166,12 @@ fn a_taken_port_fails_the_start_only_if_the_registry_is_required() {
     let start = |settings: &[(&str, &str)], default: Option<&str>| {
         let (directory, mut defaults) = (TempDir::new().unwrap(), AdminDefaults::default());
         defaults.registry_address = default.map(|it| it.parse().unwrap());
-        let broker = Broker::start_server(options(directory.path(), settings), &defaults, || false);
+        let broker = Broker::start_with(
+            Arc::new(OsFileSystem),
+            options(directory.path(), settings),
+            &defaults,
+            || false,
+        );
         let broker = broker.map_err(|error| error.to_string())?;
         let is_served = broker.schema_registry_url().is_some();
         broker.stop().unwrap();

@@ -93,7 +93,6 @@ pub enum NameFilter {
 
 /// The quotas of one entity.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Quotas {
     /// The clients that the quotas apply to.
     pub entity: QuotaEntity,

@@ -1,4 +1,4 @@
-//! The codec: recorded messages, JSON, released names and the fuzz corpus.
+//! The codec: recorded messages, JSON and the fuzz corpus.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod any;

@@ -214,8 +214,11 @@ impl Node {
                 .iter()
                 .filter(|it| !it.is_led())
                 .filter_map(|it| {
-                    let route = self.partitions().route_of(it)?;
-                    Some((it.index(), self.partitions().fetcher_number(route)))
+                    let route = self.partitions().fetcher_routes().route_of(it)?;
+                    Some((
+                        it.index(),
+                        self.partitions().fetcher_routes().fetcher_number(route),
+                    ))
                 });
             Some(TopicMetrics {
                 name: Arc::clone(first.topic_shared()),

@@ -388,7 +388,10 @@ impl Node {
         }
         if token.is_none() && matches!(reply, MetadataReply::Generic(_)) {
             let outcome = reply.into_generic::<ReportLogs>().flatten();
-            return self.partitions.logs_reported(now.mono, outcome, out);
+            return self
+                .partitions
+                .log_reports()
+                .logs_reported(now.mono, outcome, out);
         }
         if let MetadataReply::AlteredConfigs(outcomes) = &reply
             && let (None, [(resource, Err(refusal))]) = (token, &outcomes[..])
@@ -396,7 +399,7 @@ impl Node {
             if resource.kind == ConfigKind::TOPIC {
                 self.growth.refused(now.mono, refusal);
             } else {
-                self.partitions.losses_refused(now.mono, refusal);
+                self.partitions.losses().losses_refused(now.mono, refusal);
             }
         }
         if let MetadataReply::ElectedLeaders(topics, error) = &reply
@@ -407,12 +410,15 @@ impl Node {
         if let MetadataReply::AssignedReplicas(outcome) = &reply
             && token.is_none()
         {
-            self.partitions.assignments_decided(now.mono, outcome, out);
+            self.partitions
+                .assignments()
+                .assignments_decided(now.mono, outcome, out);
         }
         if let MetadataReply::AlteredPartitions(outcome) = &reply
             && token.is_none()
         {
             self.partitions
+                .isr_proposals()
                 .proposals_decided(now, outcome.as_deref(), out);
         }
         if let MetadataReply::ProducerIds(outcome) = &reply

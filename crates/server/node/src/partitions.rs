@@ -1,6 +1,6 @@
 //! The replicas that this node hosts: their logs, roles and log directories.
 //!
-//! [`HostedPartitions`] owns them. Its methods are in the files of their subjects:
+//! [`HostedPartitions`] owns them. A subject with a state of its own is a [`Component`], such as `scrubber()` or `moves()`.
 //!
 //! | file | subject |
 //! |---|---|
@@ -22,6 +22,7 @@ mod alarm;
 mod assignments;
 mod changed_files;
 mod cleaning;
+mod component;
 mod counters;
 mod deletions;
 mod directories;
@@ -85,15 +86,15 @@ pub(crate) use partition::{
     Skipper, Truncation, first_batch,
 };
 pub use partition::{LeaderMetrics, MirrorPosition, Partition, ReplicaMetrics};
-pub(crate) use scrub::{Fetchings, RepairId};
+pub(crate) use scrub::{Fetchings, RepairId, Scrubber};
 pub use storage::{FormatError, OpenedStorage, open_storage};
 pub(crate) use tiered::{is_tiered, is_tiering_abandoned};
 
 pub(crate) use self::postponed::Destination;
 use self::{
-    assignments::DirectoryAssignments, cleaning::Cleaning, counters::ReplicaCounters,
-    deletions::WaitingDeletions, isr_proposals::IsrProposals, log_creation::PendingCreations,
-    moves::Moves, sync_retries::SyncRetries, watch::Watch,
+    assignments::DirectoryAssignments, cleaning::Cleaning, component::Component,
+    counters::ReplicaCounters, deletions::WaitingDeletions, isr_proposals::IsrProposals,
+    log_creation::PendingCreations, moves::Moves, sync_retries::SyncRetries, watch::Watch,
 };
 use crate::{context::NodeContext, topics::is_internal_topic};
 
@@ -117,7 +118,7 @@ pub(crate) struct HostedPartitions {
     pub(crate) dropped_writes: dropped_writes::DroppedWrites,
     pub(crate) postponed: postponed::Postponed,
     log_reports: log_reports::LogReports,
-    scrubber: scrub::Scrubber,
+    scrubber: Scrubber,
     changed_logs: changed_files::ChangedLogs,
     losses: losses::Losses,
     rollbacks: rollback::Rollbacks,
@@ -161,7 +162,7 @@ impl HostedPartitions {
             dropped_writes: dropped_writes::DroppedWrites::default(),
             postponed: postponed::Postponed::default(),
             log_reports: log_reports::LogReports::default(),
-            scrubber: scrub::Scrubber::default(),
+            scrubber: Scrubber::default(),
             changed_logs: changed_files::ChangedLogs::default(),
             losses: losses::Losses::default(),
             rollbacks: rollback::Rollbacks::default(),
@@ -202,23 +203,23 @@ impl HostedPartitions {
 
     /// Runs the periodic work that is due. Never blocks.
     pub(crate) fn tick(&self, now: Now, out: &mut Vec<Output>) {
-        self.note_awake(now.mono);
+        self.pauses().note_awake(now.mono);
         if self.log_reports.next.take_if_due(now.mono) {
-            self.report_logs(now.mono, out);
+            self.log_reports().report_logs(now.mono, out);
         }
         if self.scrubber.next_round.take_if_due(now.mono) {
-            self.scrub_round(now, out);
+            self.scrubber().scrub_round(now, out);
         }
         self.follow_disk_space(now.mono, out);
         self.sync_retries.tick(now.mono, out);
         if self.assignments.next_review.take_if_due(now.mono) {
-            self.send_assignments(now.mono, out);
+            self.assignments().send_assignments(now.mono, out);
         }
         if self.watch.next_round.take_if_due(now.mono) {
-            self.watch_round(now, out);
+            self.watch().watch_round(now, out);
         }
         if self.lag_check.take_if_due(now.mono) {
-            self.remove_lagging_followers(now, out);
+            self.isr_proposals().remove_lagging_followers(now, out);
         }
     }
 

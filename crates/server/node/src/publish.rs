@@ -46,10 +46,10 @@ impl Node {
         self.partitions()
             .follow_tiering(&image, &changed_configs, &mut changes);
         if !has_metadata(&self.image()) {
-            self.partitions().await_bucket(&image);
+            self.partitions().rollbacks().await_bucket(&image);
         }
         if !changed_configs.is_empty() {
-            self.partitions().expect_change(&image);
+            self.partitions().rollbacks().expect_change(&image);
         }
         self.directories().begin_image(&image);
         // First, so that no new log starts with the retention of the static configuration.
@@ -58,7 +58,9 @@ impl Node {
             .cordon(&self.config(), image.features().metadata_version());
         self.follow_deleted_notes(&image, &mut changed_configs, out);
         self.for_reconfigured_topics(&image, &changed_configs, |partitions| {
-            self.partitions().raise_min_isr(&image, partitions, out);
+            self.partitions()
+                .isr_proposals()
+                .raise_min_isr(&image, partitions, out);
         });
         let has_changes = !changes.removed.is_empty() || !changes.changed.is_empty();
         Publication {
@@ -92,9 +94,11 @@ impl Node {
             partitions.is_some() || !changed_configs.is_empty() || !has_metadata(&old);
         self.partitions().note_registration(&image);
         self.partitions()
+            .uses()
             .follow_use(now.wall, &old, &image, &changes);
         let faults = self
             .partitions()
+            .pending_creations()
             .host_finished(now, &image, partitions, out);
         self.apply_configs(&old, &image, &changed_configs, out);
         let (before, quotas) = (old.client_quotas(), image.client_quotas());
@@ -127,9 +131,15 @@ impl Node {
             .follow_dead_letter_settings(now.mono, &old, &changed_configs, out);
         self.coordinator_moves().follow(now.mono, &changes);
         self.log_topic_changes(&old, &changes);
-        self.partitions().follow_losses(now.mono, &old, &image, out);
-        self.partitions().review_changed(now.mono, &changes, out);
-        self.partitions().report_changed(now.mono, &changes, out);
+        self.partitions()
+            .losses()
+            .follow_losses(now.mono, &old, &image, out);
+        self.partitions()
+            .assignments()
+            .review_changed(now.mono, &changes, out);
+        self.partitions()
+            .log_reports()
+            .report_changed(now.mono, &changes, out);
         if !deletions.is_empty() {
             let removed = changes
                 .removed
@@ -140,7 +150,7 @@ impl Node {
             self.coordinators().shares.tell_all(&deletions.into(), out);
         }
         if has_changes {
-            self.partitions().follow_rollback(now.mono, out);
+            self.partitions().rollbacks().follow_rollback(now.mono, out);
             self.remote().notify(Event::MetadataChanged, out);
             self.follow_internal_topics();
         }

@@ -15,6 +15,7 @@ use crate::{
     fault::Fault,
     file_names::{self, Kind, SegmentFileName},
     fs::{Access, File},
+    log::Repair,
 };
 
 /// The segment files that are not as their log has left them.
@@ -40,23 +41,84 @@ impl ChangedFiles {
     }
 }
 
-#[doc(hidden)]
-impl Log {
+impl Repair<'_> {
     /// Compares the segments with their files, which takes one system call for each. `None` if they agree. With `is_brief`, the other
     /// segments are compared only if the active one differs.
     ///
     /// # Errors
     /// When the disk fails.
     pub fn changed_files(&self, is_brief: bool) -> Result<Option<ChangedFiles>, StorageError> {
-        if self.compare_files(is_brief)?.is_none() {
+        if self.log.compare_files(is_brief)?.is_none() {
             return Ok(None);
         }
         // The log changes its own files under this lock.
-        let _flushing = self.flushing.lock();
-        self.status.check_open()?;
-        Ok(self.compare_files(false)?)
+        let _flushing = self.log.flushing.lock();
+        self.log.status.check_open()?;
+        Ok(self.log.compare_files(false)?)
     }
 
+    /// Ends the appends to a changed file, and durably lists the segments as they were, so that the next opening finds what is missing.
+    /// The directory must exist. Adds the deleted files that are still open to `deleted`: their space is freed when they are dropped.
+    ///
+    /// # Errors
+    /// [`StorageError`]. The call can be repeated.
+    pub fn leave_changed_files(
+        &self,
+        now: Now,
+        changed: &ChangedFiles,
+        deleted: &mut Vec<Arc<dyn File>>,
+    ) -> Result<(), StorageError> {
+        let mut flushing = self.log.flushing.lock();
+        let mut writer = self.log.lock_writer()?;
+        let view = self.log.view();
+        for &(base, len) in &changed.lengths {
+            let Some(segment) = view.segments.iter().find(|it| it.base() == base) else {
+                continue;
+            };
+            if len.is_none_or(|it| it < segment.size()) {
+                let is_new = |file: &Arc<dyn File>| !deleted.iter().any(|it| Arc::ptr_eq(it, file));
+                deleted.extend(
+                    segment
+                        .log_if_open()
+                        .filter(|it| len.is_none() && is_new(it)),
+                );
+                segment.write_off();
+            }
+        }
+        // The whole directory may have been deleted.
+        self.log.syncs.note_new_directory();
+        self.log.epochs.note_unsaved();
+        for offset in Vec::from_iter(flushing.snapshots.iter()) {
+            let found =
+                self.log
+                    .fs
+                    .metadata(&file_names::path(&self.log.dir, offset, Kind::Snapshot));
+            if found.is_err_and(|it| it.kind() == ErrorKind::NotFound) {
+                flushing.snapshots.remove(offset);
+            }
+        }
+        let active = view.active();
+        if changed.lengths.iter().any(|it| it.0 == active.base()) {
+            if view.position > 0 {
+                self.log.roll_at(&mut writer, now, view.end)?;
+            } else {
+                active.release_files(false);
+                active.set_sealed(false);
+                let path = active.path(Kind::Log);
+                let created = self.log.fs.open(&path, Access::Create);
+                created.map_err(|error| self.log.failed("create", &path, error))?;
+            }
+        }
+        drop(writer);
+        self.log.checkpoint_locked(&mut flushing)?;
+        *self.log.list.lock() = ListState::Unknown;
+        self.log.shrink_list(&flushing, &self.log.view().segments)?;
+        self.log.syncs.note_new_name();
+        Ok(self.log.sync_names()?)
+    }
+}
+
+impl Log {
     fn compare_files(&self, is_brief: bool) -> Result<Option<ChangedFiles>, Fault> {
         let (view, mut lengths, mut loose) = (self.view(), Vec::new(), Vec::new());
         let first = self.first_segment_base();
@@ -100,65 +162,6 @@ impl Log {
             }
         }
         Ok(Some(ChangedFiles { lengths, loose }).filter(|it| it.bases().next().is_some()))
-    }
-
-    /// Ends the appends to a changed file, and durably lists the segments as they were, so that the next opening finds what is missing.
-    /// The directory must exist. Adds the deleted files that are still open to `deleted`: their space is freed when they are dropped.
-    ///
-    /// # Errors
-    /// [`StorageError`]. The call can be repeated.
-    pub fn leave_changed_files(
-        &self,
-        now: Now,
-        changed: &ChangedFiles,
-        deleted: &mut Vec<Arc<dyn File>>,
-    ) -> Result<(), StorageError> {
-        let mut flushing = self.flushing.lock();
-        let mut writer = self.lock_writer()?;
-        let view = self.view();
-        for &(base, len) in &changed.lengths {
-            let Some(segment) = view.segments.iter().find(|it| it.base() == base) else {
-                continue;
-            };
-            if len.is_none_or(|it| it < segment.size()) {
-                let is_new = |file: &Arc<dyn File>| !deleted.iter().any(|it| Arc::ptr_eq(it, file));
-                deleted.extend(
-                    segment
-                        .log_if_open()
-                        .filter(|it| len.is_none() && is_new(it)),
-                );
-                segment.write_off();
-            }
-        }
-        // The whole directory may have been deleted.
-        self.syncs.note_new_directory();
-        self.epochs.note_unsaved();
-        for offset in Vec::from_iter(flushing.snapshots.iter()) {
-            let found = self
-                .fs
-                .metadata(&file_names::path(&self.dir, offset, Kind::Snapshot));
-            if found.is_err_and(|it| it.kind() == ErrorKind::NotFound) {
-                flushing.snapshots.remove(offset);
-            }
-        }
-        let active = view.active();
-        if changed.lengths.iter().any(|it| it.0 == active.base()) {
-            if view.position > 0 {
-                self.roll_at(&mut writer, now, view.end)?;
-            } else {
-                active.release_files(false);
-                active.set_sealed(false);
-                let path = active.path(Kind::Log);
-                let created = self.fs.open(&path, Access::Create);
-                created.map_err(|error| self.failed("create", &path, error))?;
-            }
-        }
-        drop(writer);
-        self.checkpoint_locked(&mut flushing)?;
-        *self.list.lock() = ListState::Unknown;
-        self.shrink_list(&flushing, &self.view().segments)?;
-        self.syncs.note_new_name();
-        Ok(self.sync_names()?)
     }
 }
 

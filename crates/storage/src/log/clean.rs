@@ -36,6 +36,7 @@ use super::{
     segment::Segment,
     segment_list::Mark,
 };
+use crate::log::Cleaning;
 
 mod dirtiness;
 mod filter;
@@ -156,6 +157,60 @@ impl CleanError {
     }
 }
 
+impl Cleaning<'_> {
+    /// Like [`Log::clean`], but the tombstones and transaction markers from `keep_from` on stay, however old they are.
+    ///
+    /// # Errors
+    /// The errors of [`Log::clean`].
+    pub fn clean_keeping_deletions(
+        &self,
+        now: Now,
+        dirty: &Dirtiness,
+        keep_from: Offset,
+        tools: &mut CleanTools<'_>,
+    ) -> Result<Cleaned, CleanError> {
+        if self.log.is_standalone() {
+            if !self.log.config().compact {
+                return Err(CleanError::NotCompacted);
+            }
+            self.log
+                .check_before_cleaning(now, dirty.first_uncleanable, tools.throttle)?;
+        }
+        if !self.log.repair().damaged_segments().is_empty() || self.log.has_short_segment() {
+            // A hole at the end of a segment would become a gap.
+            return Err(CleanError::Interrupted);
+        }
+        let cuts = self.log.published.truncation_count();
+        self.log.flush_closed_segments()?;
+        if self.log.is_repaired.load(Ordering::Relaxed)
+            && !self.log.is_standalone()
+            && !self
+                .log
+                .is_fit_for_cleaning(dirty.first_uncleanable, tools.throttle)?
+        {
+            return Err(CleanError::Interrupted);
+        }
+        let mut cleaned = Cleaned::from(dirty.first_dirty);
+        let limits = self.log.reader_limits();
+        let keep_from = keep_from.min(limits.keep_from);
+        let outcome = self
+            .log
+            .survey(dirty, limits.end, tools, &mut cleaned)
+            .and_then(|()| {
+                if cleaned.end <= dirty.first_dirty {
+                    return Ok(());
+                }
+                self.log.compact_set_aside(tools)?;
+                Rewrite::new(self.log, now, dirty, cuts, tools, &mut cleaned)?.run(keep_from)
+            });
+        tools.map.release();
+        outcome?;
+        self.log.note_cleaned(cuts, cleaned.end)?;
+        self.log.store_marks()?;
+        Ok(cleaned)
+    }
+}
+
 impl Log {
     /// Compacts the part of the log that [`Log::dirtiness`] found. Calls must not overlap. Closed
     /// segments are made durable first. If the result has `map_full`, repeat both calls.
@@ -171,56 +226,8 @@ impl Log {
         dirty: &Dirtiness,
         tools: &mut CleanTools<'_>,
     ) -> Result<Cleaned, CleanError> {
-        self.clean_keeping_deletions(now, dirty, Offset(i64::MAX), tools)
-    }
-
-    /// Like [`Self::clean`], but the tombstones and transaction markers from `keep_from` on stay, however old they are.
-    ///
-    /// # Errors
-    /// The errors of [`Self::clean`].
-    #[doc(hidden)]
-    pub fn clean_keeping_deletions(
-        &self,
-        now: Now,
-        dirty: &Dirtiness,
-        keep_from: Offset,
-        tools: &mut CleanTools<'_>,
-    ) -> Result<Cleaned, CleanError> {
-        if self.is_standalone() {
-            if !self.config().compact {
-                return Err(CleanError::NotCompacted);
-            }
-            self.check_before_cleaning(now, dirty.first_uncleanable, tools.throttle)?;
-        }
-        if !self.damaged_segments().is_empty() || self.has_short_segment() {
-            // A hole at the end of a segment would become a gap.
-            return Err(CleanError::Interrupted);
-        }
-        let cuts = self.published.truncation_count();
-        self.flush_closed_segments()?;
-        if self.is_repaired.load(Ordering::Relaxed)
-            && !self.is_standalone()
-            && !self.is_fit_for_cleaning(dirty.first_uncleanable, tools.throttle)?
-        {
-            return Err(CleanError::Interrupted);
-        }
-        let mut cleaned = Cleaned::from(dirty.first_dirty);
-        let limits = self.reader_limits();
-        let keep_from = keep_from.min(limits.keep_from);
-        let outcome = self
-            .survey(dirty, limits.end, tools, &mut cleaned)
-            .and_then(|()| {
-                if cleaned.end <= dirty.first_dirty {
-                    return Ok(());
-                }
-                self.compact_set_aside(tools)?;
-                Rewrite::new(self, now, dirty, cuts, tools, &mut cleaned)?.run(keep_from)
-            });
-        tools.map.release();
-        outcome?;
-        self.note_cleaned(cuts, cleaned.end)?;
-        self.store_marks()?;
-        Ok(cleaned)
+        self.cleaning()
+            .clean_keeping_deletions(now, dirty, Offset(i64::MAX), tools)
     }
 
     fn has_short_segment(&self) -> bool {
@@ -228,7 +235,7 @@ impl Log {
         let mut live = view
             .segments
             .iter()
-            .skip(view.floor(self.local_start_offset()));
+            .skip(view.floor(self.tiering().local_start_offset()));
         live.any(|it| it.marks.has(Mark::Short))
     }
 

@@ -48,6 +48,7 @@ pub use set_aside::SetAside;
 pub(super) use tolerant::FILLER;
 
 use super::{Log, Segment, scan::ScanError, segment_list::Mark};
+use crate::log::Repair;
 
 const SUSPECT: u8 = 1;
 const HAS_FINDINGS: u8 = 2;
@@ -61,7 +62,7 @@ const INDEX_DISPUTED: u8 = 16;
 static SUSPICIONS: AtomicU64 = AtomicU64::new(0);
 
 /// The number of times that a segment of this process has become suspect. Logs need to be searched for
-/// [suspect segments](Log::suspect_segment) only after it has changed.
+/// [suspect segments](Repair::suspect_segment) only after it has changed.
 pub fn suspicions() -> u64 {
     SUSPICIONS.load(Ordering::Acquire)
 }
@@ -303,54 +304,40 @@ impl DamagedSegment {
     }
 }
 
-#[doc(hidden)]
-impl Log {
+impl Repair<'_> {
     /// Sets whether other replicas exist. Reads then fail at an unexpected gap until they have been asked about it.
     pub fn set_replicated(&self, is_replicated: bool) {
-        self.is_repaired.store(true, Ordering::Relaxed);
-        self.is_hosted.store(true, Ordering::Relaxed);
-        self.is_replicated.store(is_replicated, Ordering::Relaxed);
+        self.log.is_repaired.store(true, Ordering::Relaxed);
+        self.log.is_hosted.store(true, Ordering::Relaxed);
+        self.log
+            .is_replicated
+            .store(is_replicated, Ordering::Relaxed);
     }
 
     /// Whether other replicas exist.
     pub fn is_replicated(&self) -> bool {
-        self.is_replicated.load(Ordering::Relaxed)
+        self.log.is_replicated.load(Ordering::Relaxed)
     }
 
     /// Orders a check of the segment with this offset.
     pub fn suspect(&self, offset: Offset) {
-        let view = self.view();
+        let view = self.log.view();
         if let Some(segment) = view.segments.get(view.floor(offset)) {
             segment.health.suspect();
         }
     }
 
-    /// Orders one check of the segment whose transaction index contradicts the marker at `offset`.
-    pub(super) fn dispute_index(&self, offset: Offset) {
-        let view = self.view();
-        if let Some(segment) = view.segments.get(view.floor(offset))
-            && segment
-                .health
-                .flags
-                .fetch_or(INDEX_DISPUTED, Ordering::AcqRel)
-                & INDEX_DISPUTED
-                == 0
-        {
-            segment.health.order_check();
-        }
-    }
-
     /// The base offset of a segment that needs a check.
     pub fn suspect_segment(&self) -> Option<Offset> {
-        let view = self.view();
+        let view = self.log.view();
         let suspect = view.segments.iter().find(|it| it.health.has(SUSPECT))?;
         Some(Offset(suspect.base()))
     }
 
     /// The segments in which a check has found something.
     pub fn damaged_segments(&self) -> Vec<DamagedSegment> {
-        let truncations = self.published.truncation_count();
-        let (view, start) = (self.view(), self.local_start_offset());
+        let truncations = self.log.published.truncation_count();
+        let (view, start) = (self.log.view(), self.log.tiering().local_start_offset());
         let live =
             |it: &Range<Offset>| Some(it.start.max(start)..it.end).filter(|it| !it.is_empty());
         let describe = |segment: &Arc<Segment>| {
@@ -372,5 +359,22 @@ impl Log {
             .skip(view.floor(start))
             .filter_map(describe)
             .collect()
+    }
+}
+
+impl Log {
+    /// Orders one check of the segment whose transaction index contradicts the marker at `offset`.
+    pub(super) fn dispute_index(&self, offset: Offset) {
+        let view = self.view();
+        if let Some(segment) = view.segments.get(view.floor(offset))
+            && segment
+                .health
+                .flags
+                .fetch_or(INDEX_DISPUTED, Ordering::AcqRel)
+                & INDEX_DISPUTED
+                == 0
+        {
+            segment.health.order_check();
+        }
     }
 }

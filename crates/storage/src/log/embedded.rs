@@ -69,12 +69,8 @@ impl Log {
         Self::open_dir_in(Arc::new(OsFileSystem), dir, config)
     }
 
-    /// Like [`Log::open_dir`], in any file system: tests may want a
-    /// [`MemoryFileSystem`](crate::fs::MemoryFileSystem).
-    ///
-    /// # Errors
-    /// The errors of [`Log::open_dir`].
-    pub fn open_dir_in(
+    /// Like [`Log::open_dir`], in any file system.
+    pub(crate) fn open_dir_in(
         fs: Arc<dyn FileSystem>,
         dir: impl Into<PathBuf>,
         config: impl Into<Arc<LogConfig>>,

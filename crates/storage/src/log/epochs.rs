@@ -389,7 +389,7 @@ impl Log {
         let none = Epochs::default();
         // Tiering may be turned on later. A log that starts after offset 0 then needs the file as proof that it has
         // no remote part.
-        let is_proof = self.is_tiered() || self.log_start_offset() > Offset(0);
+        let is_proof = self.tiering().is_tiered() || self.log_start_offset() > Offset(0);
         if is_proof || !self.epochs.is_saved_before(i64::MAX) || self.latest_epoch().is_some() {
             match self.replace_epochs(&none.encode()) {
                 // Without the file, the log is opened at its stored start and knows no remote epoch.

@@ -49,7 +49,7 @@ impl Log {
         timestamp: i64,
     ) -> Result<Option<TimestampedOffset>, StorageError> {
         self.consistently(|view| {
-            let start = self.local_start_offset();
+            let start = self.tiering().local_start_offset();
             for index in view.floor(start)..view.segments.len() {
                 let Some(segment) = view.segments.get(index) else {
                     break;

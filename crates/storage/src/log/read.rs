@@ -150,7 +150,7 @@ impl Log {
         take: impl Fn(&Arc<Segment>, u64, Option<Extent>, &SegmentRead) -> Result<Option<T>, ScanError>,
     ) -> Result<Option<T>, ReadError> {
         self.consistently_at(|view, truncations| {
-            let (start, end) = (self.local_start_offset(), view.end);
+            let (start, end) = (self.tiering().local_start_offset(), view.end);
             if offset < start || offset > end {
                 return Err(ReadError::OutOfRange { start, end });
             }
@@ -208,7 +208,7 @@ impl Log {
     /// Whether a closed segment without a batch from `offset` on may have lost some.
     fn may_lack_end(&self, segment: &Segment, offset: Offset) -> bool {
         segment.marks.has(Mark::Short)
-            || self.is_replicated()
+            || self.repair().is_replicated()
                 && !segment.health.is_gap_accepted()
                 && !segment.is_compacted_from(offset, self.config().compact)
     }

@@ -69,7 +69,7 @@ impl Log {
     ) -> Result<Vec<Offset>, StorageError> {
         let mut flushing = self.flushing.lock();
         let mut removed = self.remove_before_start(&mut flushing, now, high_watermark)?;
-        if self.is_tiered() {
+        if self.tiering().is_tiered() {
             return Ok(removed);
         }
         for count_expired in [Self::too_large, Self::too_old] {
@@ -116,9 +116,9 @@ impl Log {
     ) -> Result<Vec<Offset>, StorageError> {
         self.status.check_open()?;
         let mut removed = Vec::new();
-        let start = self.local_start_offset();
+        let start = self.tiering().local_start_offset();
         let passed = self.count(high_watermark, |_, next| Ok(next <= start))?;
-        if self.is_tiered() {
+        if self.tiering().is_tiered() {
             let count = self.close_first(now, &passed)?;
             let count = self.save_epochs_of_first(flushing, count)?;
             self.remove_closed(flushing, now, count, Removal::Local, &mut removed)?;
@@ -348,7 +348,7 @@ impl Log {
         let gone: Vec<_> = view.segments.iter().take(count).cloned().collect();
         if let Some(first) = kept.first() {
             let mut view = self.published.lock();
-            if removal != Removal::Local || !self.is_tiered() {
+            if removal != Removal::Local || !self.tiering().is_tiered() {
                 self.raise_start(&view, Offset(first.base()));
             }
             self.published

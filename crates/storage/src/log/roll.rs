@@ -177,7 +177,7 @@ impl Log {
             Err(StorageError::Io(fault)) if fault.is_shortage() => return Err(fault.into()),
             // Appends go on while the first batch waits for its repair.
             Err(error)
-                if self.is_replicated()
+                if self.repair().is_replicated()
                     || error.damaged_segment().is_some()
                     || segment.health.next_hole(Offset::NONE).is_some() =>
             {

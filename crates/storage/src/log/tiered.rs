@@ -17,34 +17,37 @@ use std::sync::atomic::Ordering;
 
 use ottla_types::Offset;
 
-use super::Log;
+use crate::log::Tiering;
 
 pub(super) mod restart;
 pub(super) mod retention;
 pub(super) mod seal;
 mod snapshots;
 
-impl Log {
+impl Tiering<'_> {
     /// Whether the log start may lie before the first segment.
     #[must_use]
     pub fn is_tiered(&self) -> bool {
-        self.published.is_tiered.load(Ordering::Acquire)
+        self.log.published.is_tiered.load(Ordering::Acquire)
     }
 
     /// Turns tiering on or off, without waiting for the disk. Turning it off raises the log start offset to
     /// the local start.
     pub fn set_tiered(&self, is_tiered: bool) {
-        let view = self.published.lock();
+        let view = self.log.published.lock();
         if !is_tiered {
-            self.raise_start(&view, self.local_start_offset());
+            self.log.raise_start(&view, self.local_start_offset());
         }
-        self.published.is_tiered.store(is_tiered, Ordering::Release);
+        self.log
+            .published
+            .is_tiered
+            .store(is_tiered, Ordering::Release);
     }
 
     /// The first offset that can be read from this log's segments. Takes no lock.
     #[must_use]
     pub fn local_start_offset(&self) -> Offset {
-        let first_base = self.published.first_base.load(Ordering::Acquire);
-        self.log_start_offset().max(Offset(first_base))
+        let first_base = self.log.published.first_base.load(Ordering::Acquire);
+        self.log.log_start_offset().max(Offset(first_base))
     }
 }

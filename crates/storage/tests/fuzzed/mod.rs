@@ -88,10 +88,10 @@ fn check_replica(fs: MemoryFileSystem, start: OpenState) {
         )),
     )
     .unwrap();
-    let mut check = log.check_segment(Offset(0)).unwrap();
+    let mut check = log.repair().check_segment(Offset(0)).unwrap();
     check.step(&log, u64::MAX);
     assert!(check.is_done());
-    let offer = log.read_intact(Offset(0), 1 << 16).unwrap();
+    let offer = log.repair().read_intact(Offset(0), 1 << 16).unwrap();
     assert!(any_batches(&offer.records).all(|it| it.is_ok_and(|it| it.check_crc().is_ok())));
 }
 

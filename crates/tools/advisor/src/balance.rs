@@ -56,7 +56,6 @@ mod traffic;
 mod volumes;
 mod wave;
 
-#[doc(hidden)]
 pub use damage::Damage;
 pub use event::{Event, Progress};
 pub use journal::Run;
@@ -84,7 +83,6 @@ impl<'a> Balancer<'a> {
 
 /// Why there is no plan, or why a run has stopped.
 #[derive(Clone, Debug, Error)]
-#[non_exhaustive]
 pub enum BalanceError {
     /// A request has failed.
     #[error(transparent)]
@@ -192,8 +190,9 @@ pub enum BalanceError {
 fn runs_can_move_between_threads_and_connect_only_when_polled() {
     fn is_send(_: impl Future + Send) {}
     let config = ottla_client::ClientConfig::new("127.0.0.1:1").expect("an address");
-    let admin = super::Admin::new(config);
-    is_send(crate::overview::overview(admin, None));
+    let admin = Admin::new(config);
+    let balancer = Balancer::new(&admin);
+    is_send(crate::overview::overview(&admin, None));
     is_send(balancer.layout());
     is_send(balancer.set_automatic_mode(auto::Mode::On));
     is_send(balancer.plan(&Goal::balance()));

@@ -35,7 +35,6 @@ use crate::{
 
 /// The brokers, topics and groups of a cluster.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Overview {
     /// The id of the cluster.
     pub cluster_id: Option<String>,
@@ -57,7 +56,6 @@ pub struct Overview {
 
 /// Sums over a set of partitions.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[non_exhaustive]
 pub struct Load {
     /// The number of partitions.
     pub partitions: usize,
@@ -76,7 +74,6 @@ pub struct Load {
 
 /// A broker.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct BrokerOverview {
     /// Its id, address and rack.
     pub node: BrokerNode,
@@ -90,7 +87,6 @@ pub struct BrokerOverview {
 
 /// A topic.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct TopicOverview {
     /// Its name.
     pub name: String,
@@ -104,7 +100,6 @@ pub struct TopicOverview {
 
 /// A partition.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct PartitionOverview {
     /// Its topic and index.
     pub id: TopicPartition,
@@ -120,7 +115,6 @@ pub struct PartitionOverview {
 
 /// A group.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct GroupOverview {
     /// The group, with its lag in each partition.
     pub lag: GroupLag,
@@ -138,9 +132,7 @@ struct Position {
 }
 
 /// The responses from which an [`Overview`] and a snapshot of the console are derived.
-#[doc(hidden)]
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Readings {
     /// The end offset of each partition that has a leader.
     pub offsets: PartitionResults<Option<ListedOffset>>,

@@ -48,7 +48,7 @@ impl Period<'_> {
             format!("{} records copied", grouped(total.records)),
             format!(
                 "lag {}",
-                total.lag.map_or_else(|| "unknown".to_owned(), count)
+                total.lag.map_or_else(|| "unknown".to_owned(), grouped)
             ),
         ];
         let mut behind: Vec<_> = flow.topics.iter().filter(|it| it.lag() > 0).collect();
@@ -249,7 +249,7 @@ impl Figures {
             .collect();
         [
             self.partitions.to_string(),
-            self.lag.map_or_else(|| "-".to_owned(), count),
+            self.lag.map_or_else(|| "-".to_owned(), grouped),
             grouped(self.records_per_second),
             format!("{:.1}", self.megabytes_per_second),
             grouped(self.records),

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, thread};
 
-use ottla_broker::{Broker, Topic};
+use ottla_broker::{AdminDefaults, Broker, Topic};
 use ottla_client::{
     Admin, AlterConfig, ClientConfig, ConfigResource, ProduceRecord, Producer, ProducerConfig,
 };
@@ -23,7 +23,14 @@ fn a_node_is_alive_but_not_ready_while_it_starts_and_stops() {
     let not_ready = |reason: &str| (503, format!("not ready: the node is {reason}\n"));
     thread::scope(|scope| {
         let stall = fs.stall(Call::Open, directory.path());
-        let start = scope.spawn(|| Broker::start_on(Arc::new(fs.clone()), options));
+        let start = scope.spawn(|| {
+            Broker::start_with(
+                Arc::new(fs.clone()),
+                options,
+                &AdminDefaults::default(),
+                || false,
+            )
+        });
         stall.wait_for_a_call();
         assert_eq!([&live, &metrics].map(|url| get(url).0), [200, 200]);
         assert_eq!(get(&ready), not_ready("opening its log directories"));

@@ -1,8 +1,9 @@
 //! Which HTTP ports a node opens.
 
-use std::{fs, net::TcpListener};
+use std::{fs, net::TcpListener, sync::Arc};
 
 use ottla_broker::{AdminDefaults, Broker, StartError};
+use ottla_storage::fs::OsFileSystem;
 use ottla_tls::Settings;
 use tempfile::TempDir;
 
@@ -14,7 +15,8 @@ fn start(
     listener: Option<&str>,
 ) -> Result<Broker, StartError> {
     let setting = listener.map(|it| ("ottla.admin.listener", it));
-    Broker::start_server(
+    Broker::start_with(
+        Arc::new(OsFileSystem),
         options(directory.path(), setting.as_slice()),
         defaults,
         || false,
@@ -85,7 +87,7 @@ fn the_port_of_a_jmx_agent_serves_only_metrics_and_only_without_protection() {
     drop(broker);
 
     let off = options(directory.path(), &[("ottla.metrics.access", "none")]);
-    let broker = Broker::start_server(off, &defaults, || false).unwrap();
+    let broker = Broker::start_with(Arc::new(OsFileSystem), off, &defaults, || false).unwrap();
     assert!(try_get(&Settings::default(), &url("/metrics"), None).is_err());
     drop(broker);
 

@@ -22,7 +22,6 @@ const NO_LEADER: &str =
 
 /// The metadata quorum as its leader sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Quorum {
     /// The leader, which is the active controller.
     pub leader: QuorumReplica,
@@ -40,7 +39,6 @@ pub struct Quorum {
 
 /// A replica of the metadata log.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct QuorumReplica {
     /// The node id.
     pub id: i32,

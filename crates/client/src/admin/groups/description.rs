@@ -9,7 +9,6 @@ use crate::BrokerNode;
 
 /// A group with its members.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct GroupDescription {
     /// Id of the group.
     pub id: String,
@@ -35,7 +34,6 @@ pub struct GroupDescription {
 
 /// A member of a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct GroupMember {
     /// The member id.
     pub id: String,

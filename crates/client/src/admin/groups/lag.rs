@@ -30,7 +30,6 @@ pub struct GroupLag {
 
 /// The position of a group in one partition.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct PartitionLag {
     /// The committed offset, or the start offset of a share group.
     pub committed: Option<i64>,

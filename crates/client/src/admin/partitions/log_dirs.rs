@@ -19,7 +19,6 @@ use crate::{Admin, ClientError, Reply};
 
 /// A log directory of a broker.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct LogDir {
     /// Absolute path of the directory on the broker.
     pub path: String,
@@ -37,7 +36,6 @@ pub struct LogDir {
 
 /// The log of a replica in a log directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ReplicaLog {
     /// The partition that the log belongs to.
     pub partition: TopicPartition,

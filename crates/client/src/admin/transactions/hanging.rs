@@ -48,7 +48,6 @@ impl Default for HangingSearch {
 
 /// A transaction that hangs in a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct HangingTransaction {
     /// The partition.
     pub partition: TopicPartition,

@@ -38,7 +38,6 @@ const ABORT: LeaderCall = LeaderCall {
 
 /// A partition's state of an idempotent or transactional producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ProducerState {
     /// The producer id.
     pub producer_id: i64,

@@ -27,6 +27,7 @@ pub(crate) fn handle(
         let partition = request.with(partition);
         call.node
             .partitions()
+            .moves()
             .alter_log_dir(&partition, path, call.out)
     });
     respond(call, results)

@@ -139,10 +139,12 @@ fn delete(call: &mut Call<'_>, topic: &str, index: i32, offset: i64) -> Outcome 
     let keeps_start =
         is_protected || !partition.config().cleanup.delete || is_internal_topic(partition.topic());
     if keeps_start
-        && call
-            .node
-            .partitions()
-            .give_up_lost(call.now, &partition, Offset(offset), call.out)
+        && call.node.partitions().scrubber().give_up_lost(
+            call.now,
+            &partition,
+            Offset(offset),
+            call.out,
+        )
     {
         let start = partition.stored_start();
         return Ok((partition, start));

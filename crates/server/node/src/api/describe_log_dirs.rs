@@ -74,7 +74,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
     // Kafka's `describeReplicaLogDirs`, which names partitions, throws on any error but `KAFKA_STORAGE_ERROR`.
     let reports_hangs = asked.as_ref().is_none_or(BTreeSet::is_empty);
     let partitions = call.node.all_partitions();
-    let moves = call.node.partitions().moves_to_show();
+    let moves = call.node.partitions().moves().moves_to_show();
     let directories = call.node.directories();
     let lost = directories.failed().map(|(directory, _)| directory.path());
     let lost = lost.chain(directories.mount_points().map(|dir| dir.path()));

@@ -369,11 +369,15 @@ fn read_and_report(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionRes
     let Some(Ok(follower)) = follower else {
         return read_all(call, state);
     };
-    call.node.partitions().fetches().read_for(follower, || {
-        let result = read_all(call, state);
-        let is_replica = result.0.iter().any(|part| part.read.is_some());
-        (result, is_replica && state.waited_in.is_empty())
-    })
+    call.node
+        .partitions()
+        .watch()
+        .fetches()
+        .read_for(follower, || {
+            let result = read_all(call, state);
+            let is_replica = result.0.iter().any(|part| part.read.is_some());
+            (result, is_replica && state.waited_in.is_empty())
+        })
 }
 
 /// Reads all partitions. Returns the results, the number of bytes, and whether the request must be answered
@@ -519,6 +523,7 @@ fn read_one(
     if read.is_err() {
         call.node
             .partitions()
+            .scrubber()
             .check_suspects(call.now.mono, &partition, call.out);
     }
     let is_in_outage = reader.hides_outages
@@ -531,6 +536,7 @@ fn read_one(
     if request.follower.is_some() {
         call.node
             .partitions()
+            .isr_proposals()
             .update_in_sync_set(call.now, &partition, call.out);
     }
     match read {

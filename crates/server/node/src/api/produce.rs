@@ -414,6 +414,7 @@ impl<'a> ProduceRequests<'a> {
             acks: self
                 .node
                 .partitions()
+                .pauses()
                 .effective_acks(self.now.mono, &partition, acks),
             token: origin.token,
             verification,

@@ -78,7 +78,7 @@ struct Missing(Offset);
 
 fn check_complete(partition: &Partition) -> Result<(), LoadError> {
     let log = partition.log();
-    let segments = log.damaged_segments().into_iter();
+    let segments = log.repair().damaged_segments().into_iter();
     let mut holes = segments.flat_map(|it| it.bridged());
     match holes.find(|it| it.end > log.log_start_offset()) {
         None => Ok(()),
@@ -143,7 +143,7 @@ impl<M: Machine> Coordinators<M> {
             let section = if cause.is::<Missing>() {
                 "Missing segment files"
             } else {
-                partition.log().suspect(offset);
+                partition.log().repair().suspect(offset);
                 "Damaged records"
             };
             state.retry_pause = (state.retry_pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);

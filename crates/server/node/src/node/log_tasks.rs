@@ -22,20 +22,24 @@ impl Node {
     /// thread.
     #[must_use]
     pub fn directories_with_creations(&self) -> BTreeSet<Uuid> {
-        self.partitions.directories_with_creations()
+        self.partitions
+            .pending_creations()
+            .directories_with_creations()
     }
 
     /// Number of creations since the start that have succeeded or failed. If it stops growing, the disks of all
     /// pending ones hang.
     #[must_use]
     pub fn finished_creations(&self) -> u64 {
-        self.partitions.finished_creations()
+        self.partitions.pending_creations().finished_creations()
     }
 
     /// Creates or opens the pending logs of one log directory. Blocks on its disk. Only one thread at a time may
     /// call this for a directory. [`Self::publish`] or [`Self::host_created`] host the partitions.
     pub fn make_partitions(&self, now: Now, directory: Uuid, out: &mut Vec<Output>) {
-        self.partitions.make_partitions(now, directory, out);
+        self.partitions
+            .pending_creations()
+            .make_partitions(now, directory, out);
     }
 
     /// Hosts the partitions whose logs were opened only after their image was published. Called by the thread
@@ -43,18 +47,18 @@ impl Node {
     ///
     /// Returns the errors. Creations that fail for lack of space wait for [`Self::retry_creations`].
     pub fn host_created(&self, now: Now, out: &mut Vec<Output>) -> Vec<ApplyFault> {
-        self.partitions.host_created(now, out)
+        self.partitions.pending_creations().host_created(now, out)
     }
 
     /// Whether creations have failed for lack of space.
     #[must_use]
     pub fn lacks_space(&self) -> bool {
-        self.partitions.lacks_space()
+        self.partitions.pending_creations().lacks_space()
     }
 
     /// Queues the creations again that have failed for lack of space. Called by the thread that publishes images.
     pub fn retry_creations(&self) {
-        self.partitions.retry_creations();
+        self.partitions.pending_creations().retry_creations();
     }
 
     /// Notifies the coordinators and the fetchers that the leader of a partition or this broker's role in it has

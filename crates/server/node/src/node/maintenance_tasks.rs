@@ -69,7 +69,9 @@ impl Node {
         bytes_left: u64,
         out: &mut Vec<Output>,
     ) -> Result<(), DirectoryError> {
-        self.partitions.review_files(now, directory, out);
+        self.partitions
+            .changed_logs()
+            .review_files(now, directory, out);
         self.partitions.checkpoint(now, directory, bytes_left, out)
     }
 
@@ -102,17 +104,17 @@ impl Node {
 
     /// Stores the last use of topics, if that is due and the log directory is the one that holds it. A failure is logged.
     pub fn store_topic_use(&self, now: Now, directory: Uuid) {
-        self.partitions.store_use(now.wall, directory);
+        self.partitions.uses().store_use(now.wall, directory);
     }
 
     /// Stores the last use of topics at a shutdown, after the last client has gone. A failure is logged.
     pub fn store_last_topic_use(&self, now: Now) {
-        self.partitions.store_last_use(now.wall);
+        self.partitions.uses().store_last_use(now.wall);
     }
 
     /// The number of logs in a log directory that the cleaner skips after an error. Never waits for a disk.
     pub fn uncleanable_logs(&self, directory: Uuid) -> usize {
-        self.partitions.uncleanable_logs(directory)
+        self.partitions.cleaning().uncleanable_logs(directory)
     }
 
     /// Closes files of one log directory while more are open than the limit of the file system allows. Files with
@@ -137,7 +139,7 @@ impl Node {
 
     /// Forgets the producers in one log directory that were idle for `producer.id.expiration.ms`.
     pub fn expire_producers(&self, now: Now, directory: Uuid) {
-        self.partitions.expire_producers(now, directory);
+        self.partitions.cleaning().expire_producers(now, directory);
     }
 
     /// Removes the files of the segments in one log directory that were deleted `file.delete.delay.ms` ago.
@@ -145,7 +147,9 @@ impl Node {
     /// # Errors
     /// The first error. The other logs are processed nevertheless.
     pub fn remove_deleted_segments(&self, now: Now, directory: Uuid) -> Result<(), StorageError> {
-        self.partitions.remove_deleted_segments(now, directory)
+        self.partitions
+            .cleaning()
+            .remove_deleted_segments(now, directory)
     }
 
     /// Chooses the log with the highest dirty ratio, and reserves it until [`Node::clean`] returns. Logs whose
@@ -155,7 +159,7 @@ impl Node {
         now: Now,
         faults: &mut Vec<(Arc<Partition>, StorageError)>,
     ) -> Option<CleaningJob> {
-        self.partitions.take_filthiest(now, faults)
+        self.partitions.cleaning().take_filthiest(now, faults)
     }
 
     /// Reserves one log until [`Node::clean`] returns, whatever its dirty ratio. `None` if it cannot be cleaned now.
@@ -167,14 +171,16 @@ impl Node {
         now: Now,
         partition: &Arc<Partition>,
     ) -> Result<Option<CleaningJob>, StorageError> {
-        self.partitions.take_for_cleaning(now, partition)
+        self.partitions.cleaning().take_for_cleaning(now, partition)
     }
 
     /// Notes how far `other`, a node in the same process, has compacted its replica `copy`.
     pub fn learn_cleaned_offset(&self, other: &Self, copy: &Partition) {
         let broker = (other.node_id(), other.broker_epoch());
-        let offset = other.partitions.cleaned_offset(copy);
-        (self.partitions).note_cleaned_offset(copy.id(), broker, offset);
+        let offset = other.partitions.cleaning().cleaned_offset(copy);
+        (self.partitions)
+            .cleaning()
+            .note_cleaned_offset(copy.id(), broker, offset);
     }
 
     /// Cleans a log, with `map` for its keys. `pace` limits the rate. Blocks.
@@ -188,12 +194,12 @@ impl Node {
         map: &mut OffsetMap,
         pace: &mut dyn FnMut(u64) -> bool,
     ) -> Result<Cleaned, CleaningFault> {
-        self.partitions.clean(now, job, map, pace)
+        self.partitions.cleaning().clean(now, job, map, pace)
     }
 
     /// The logs that may have empty batches which Apache Kafka would not have written.
     pub fn unhealed(&self) -> Vec<Arc<Partition>> {
-        self.partitions.unhealed()
+        self.partitions.cleaning().unhealed()
     }
 
     /// Removes such batches from a log, unless it cannot be cleaned now. Returns their number. `pace` limits the rate. Blocks.
@@ -206,22 +212,22 @@ impl Node {
         partition: &Arc<Partition>,
         pace: &mut dyn FnMut(u64) -> bool,
     ) -> Result<u64, CleaningFault> {
-        self.partitions.heal(now, partition, pace)
+        self.partitions.cleaning().heal(now, partition, pace)
     }
 
     /// The state of the background scan, and the damage that it has found. Never blocks.
     pub fn scrub_report(&self, now: Now) -> ScrubReport {
-        self.partitions.scrub_report(now)
+        self.partitions.scrubber().scrub_report(now)
     }
 
     /// Takes the next move that no other thread has. Call [`Node::put_back_move`] after the step.
     pub fn take_move(&self) -> Option<Arc<Move>> {
-        self.partitions.take_move()
+        self.partitions.moves().take_move()
     }
 
     /// Releases a move, so that another thread may take it.
     pub fn put_back_move(&self, moving: &Move) {
-        self.partitions.put_back_move(moving);
+        self.partitions.moves().put_back_move(moving);
     }
 
     /// Carries out the next step of a move. Blocks.
@@ -234,6 +240,6 @@ impl Node {
         moving: &Move,
         out: &mut Vec<Output>,
     ) -> Result<MoveStep, MoveFault> {
-        self.partitions.step_move(now, moving, out)
+        self.partitions.moves().step_move(now, moving, out)
     }
 }

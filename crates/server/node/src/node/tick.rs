@@ -19,7 +19,7 @@ impl Node {
     /// handling `began`, so that another broker may lead by now.
     #[must_use]
     pub fn is_ack_outdated(&self, frame: &[u8], began: Mono, now: Mono) -> bool {
-        self.partitions.has_paused_since(began, now)
+        self.partitions.pauses().has_paused_since(began, now)
             && parse_request(frame).is_ok_and(|(header, mut body)| {
                 ApiKey(header.request_api_key) == ApiKey::PRODUCE
                     && ProduceRequest::decode(&mut body, header.request_api_version)

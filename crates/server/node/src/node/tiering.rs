@@ -21,7 +21,7 @@ impl Node {
     /// Processes the reply to a call that [`RemoteStore::submit`] has got. Never blocks.
     pub fn store_replied(&self, now: Now, reply: StoreReply, out: &mut Vec<Output>) {
         if self.remote.replied(now.mono, reply, out) {
-            self.partitions.wake_all_fetchers(out);
+            self.partitions.fetcher_routes().wake_all_fetchers(out);
         }
     }
 

@@ -27,12 +27,11 @@ use tracing::{debug, error, warn};
 
 use self::choice::{Choice, LocalLog, choose};
 use super::{
-    HostedPartitions,
+    Component,
     alarm::Alarm,
     directories::{DiskCondition, LOST_LOG},
     output::Output,
-    partition::Claim,
-    partition::Partition,
+    partition::{Claim, Partition},
 };
 use crate::support::Summary;
 
@@ -116,21 +115,20 @@ impl DirectoryAssignments {
     }
 }
 
-impl HostedPartitions {
+impl Component<'_, DirectoryAssignments> {
     /// Reviews the directory id of one replica soon.
     pub(super) fn review_directory(&self, partition: &Partition, out: &mut Vec<Output>) {
-        self.assignments
-            .review([(partition.topic_id(), partition.index())]);
-        self.assignments.next_review.set(Mono(0), out);
+        self.own.review([(partition.topic_id(), partition.index())]);
+        self.own.next_review.set(Mono(0), out);
     }
 
     /// Reviews the unsettled replicas, and reports the ids that must change, unless a request is in flight.
     pub(super) fn send_assignments(&self, now: Mono, out: &mut Vec<Output>) {
-        let mut state = self.assignments.state.lock();
+        let mut state = self.own.state.lock();
         // The image is loaded under the lock, so it is at least as new as the changes that added the replicas.
-        let image = self.context.image();
+        let image = self.hosted.context.image();
         // An image from before this registration may show a leader that is long gone.
-        let Some(own) = self.context.own_registration(&image) else {
+        let Some(own) = self.hosted.context.own_registration(&image) else {
             return;
         };
         if !image.features().metadata_version().has_directories() {
@@ -151,10 +149,15 @@ impl HostedPartitions {
             let directory = match self.choose_directory(
                 (topic_id, partition),
                 record,
-                self.is_refused(&image, topic),
+                self.hosted.is_refused(&image, topic),
             ) {
                 Choice::Report(_)
-                    if self.delays_empty_start(now, (topic_id, partition), record, out) =>
+                    if self.hosted.losses().delays_empty_start(
+                        now,
+                        (topic_id, partition),
+                        record,
+                        out,
+                    ) =>
                 {
                     return true;
                 }
@@ -225,7 +228,7 @@ impl HostedPartitions {
         reply: &Result<Vec<Result<(), ErrorCode>>, Refusal>,
         out: &mut Vec<Output>,
     ) {
-        if self.assignments.answered(reply) {
+        if self.own.answered(reply) {
             self.send_assignments(now, out);
         } else {
             self.review_assignments_later(now, out);
@@ -234,9 +237,9 @@ impl HostedPartitions {
 
     /// Reviews the replicas that a published image has changed.
     pub(crate) fn review_changed(&self, now: Mono, changes: &TopicChanges, out: &mut Vec<Output>) {
-        if self.context.config().identity.roles.broker {
+        if self.hosted.context.config().identity.roles.broker {
             let changed = changes.changed.iter();
-            self.assignments
+            self.own
                 .review(changed.map(|(topic, index)| (topic.id, *index)));
         }
         self.send_assignments(now, out);
@@ -244,7 +247,7 @@ impl HostedPartitions {
 
     /// The directory id that tells the controller why a replica withdraws.
     fn withdrawal_id(&self, id: Id) -> Uuid {
-        if self.watch.is_isolated(id) {
+        if self.hosted.watch.is_isolated(id) {
             UNREACHABLE_DIRECTORY
         } else {
             WITHDRAWN_DIRECTORY
@@ -253,12 +256,14 @@ impl HostedPartitions {
 
     /// Whether the active controller checks withdrawals. Another one could accept those of all replicas at once.
     fn can_withdraw(&self, image: &Image) -> bool {
-        let controller = image.cluster().controller(self.context.active_controller());
+        let controller = image
+            .cluster()
+            .controller(self.hosted.context.active_controller());
         controller.is_some_and(|it| Consent::of(it.incarnation_id).has_fast_failover())
     }
 
     fn review_assignments_later(&self, now: Mono, out: &mut Vec<Output>) {
-        self.assignments.next_review.set(now + REVIEW_INTERVAL, out);
+        self.own.next_review.set(now + REVIEW_INTERVAL, out);
     }
 
     /// The topic name and the metadata of a partition of which this broker is a replica.
@@ -269,7 +274,7 @@ impl HostedPartitions {
     ) -> Option<(&'a str, &'a PartitionRecord)> {
         let topic = image.topics().by_id(topic)?;
         let record = topic.partition(index)?;
-        let is_replica = record.replicas.contains(&self.context.node_id());
+        let is_replica = record.replicas.contains(&self.hosted.context.node_id());
         is_replica.then_some((&*topic.name, record))
     }
 
@@ -277,14 +282,14 @@ impl HostedPartitions {
     /// controller has no effect on them.
     fn allows_unclean_election(&self, partition: &Partition) -> bool {
         const KEY: &str = "unclean.leader.election.enable";
-        let image = self.context.image();
+        let image = self.hosted.context.image();
         let configs = image.configs();
         let is_dynamic = configs
             .value(ConfigKind::TOPIC, partition.topic(), KEY)
             .is_some()
             || configs.value(ConfigKind::BROKER, "", KEY).is_some();
         partition.config().unclean_leader_election
-            && (is_dynamic || self.context.config().identity.roles.controller)
+            && (is_dynamic || self.hosted.context.config().identity.roles.controller)
     }
 
     fn choose_directory(
@@ -293,20 +298,22 @@ impl HostedPartitions {
         record: &PartitionRecord,
         is_refused: bool,
     ) -> Choice {
-        if self.pending_creations.contains(topic, index) {
+        if self.hosted.pending_creations.contains(topic, index) {
             // The end of the creation starts another review.
             return Choice::Keep;
         }
-        let directories = &self.directories;
+        let directories = &self.hosted.directories;
         if directories.is_unreported((topic, index)) {
             return Choice::Report(LOST_LOG);
         }
-        let hosted = self.map.load();
+        let hosted = self.hosted.map.load();
         let log = hosted
             .by_id(topic, index.0)
             .filter(|_| !is_refused)
             .and_then(|partition| {
                 let destination = self
+                    .hosted
+                    .moves()
                     .reported_destination(partition)
                     .and_then(|id| directories.by_id(id));
                 let destination = destination.filter(|it| it.is_online() && !it.space().is_full());
@@ -321,9 +328,12 @@ impl HostedPartitions {
                         .refuses(Claim::Replica.in_topic(partition.topic()))
                         || directory.condition() == DiskCondition::Stuck,
                     is_suspect: directory.condition() != DiskCondition::Healthy
-                        || self.watch.is_isolated((topic, index)),
-                    is_unreadable: self.scrubber.awaits_repair((topic, index))
-                        && !self.has_report_reader(&self.context.image()),
+                        || self.hosted.watch.is_isolated((topic, index)),
+                    is_unreadable: self.hosted.scrubber.awaits_repair((topic, index))
+                        && !self
+                            .hosted
+                            .log_reports()
+                            .has_report_reader(&self.hosted.context.image()),
                     min_isr: partition.config().min_insync_replicas.saturate(),
                     is_empty: partition.log().log_end_offset() == Offset(0),
                     is_outdated: directories.is_outdated(partition.directory()),
@@ -331,14 +341,14 @@ impl HostedPartitions {
                     allows_unclean_election: self.allows_unclean_election(partition),
                 })
             });
-        let assigned = record.directory_of(self.context.node_id());
-        let mut recreated = self.assignments.recreated.lock();
+        let assigned = record.directory_of(self.hosted.context.node_id());
+        let mut recreated = self.own.recreated.lock();
         if assigned != Some(Uuid::LOST_DIR) {
             recreated.remove(&(topic, index));
         }
         let is_gone = recreated.contains(&(topic, index))
             || assigned.is_some_and(|id| directories.was_in_lost_directory(id));
-        choose(self.context.node_id(), record, is_gone, log)
+        choose(self.hosted.context.node_id(), record, is_gone, log)
     }
 }
 

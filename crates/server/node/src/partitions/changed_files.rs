@@ -14,7 +14,7 @@ use ottla_types::{
 use parking_lot::Mutex;
 use tracing::{info, warn};
 
-use super::{DirectoryError, HostedPartitions, Output, Partition};
+use super::{Component, DirectoryError, Output, Partition};
 use crate::{
     health::{Problem, Severity},
     support::{Summary, with_causes},
@@ -29,7 +29,7 @@ const MOST_ROUNDS: usize = 12;
 const SETTLING: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
-pub(super) struct ChangedLogs(Mutex<State>);
+pub(crate) struct ChangedLogs(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
@@ -48,15 +48,17 @@ struct Waiting {
     failure: Option<String>,
 }
 
-impl HostedPartitions {
+impl Component<'_, ChangedLogs> {
     /// Compares the logs of a directory with their files. Those that were written to are compared each time. Waits for the disk.
     pub(crate) fn review_files(&self, now: Now, directory: Uuid, out: &mut Vec<Output>) {
-        let hosted = self.map.load_full();
+        let hosted = self.hosted.map.load_full();
         let inside = || hosted.iter().filter(|it| it.directory() == directory);
         let segments: usize = inside().map(|it| it.log().segment_count()).sum();
         let rounds = segments.div_ceil(SEGMENTS_PER_ROUND).clamp(1, MOST_ROUNDS);
-        let mut state = self.changed_logs.0.lock();
-        state.waiting.retain(|id, _| self.in_service(*id).is_some());
+        let mut state = self.own.0.lock();
+        state
+            .waiting
+            .retain(|id, _| self.hosted.in_service(*id).is_some());
         let round = state.rounds.entry(directory).or_default();
         *round = (*round + 1) % rounds;
         let (round, waiting) = (*round, state.waiting.clone());
@@ -68,7 +70,9 @@ impl HostedPartitions {
                 self.follow_files(now, partition, !is_due, out);
             }
             if was_written {
-                self.check_suspects(now.mono, partition, out);
+                self.hosted
+                    .scrubber()
+                    .check_suspects(now.mono, partition, out);
             }
         }
         self.close_deleted_files(now.mono, directory);
@@ -83,8 +87,8 @@ impl HostedPartitions {
         out: &mut Vec<Output>,
     ) -> bool {
         let id = partition.id();
-        let before = || self.changed_logs.0.lock().waiting.get(&id).cloned();
-        let changed = match partition.log().changed_files(is_brief) {
+        let before = || self.own.0.lock().waiting.get(&id).cloned();
+        let changed = match partition.log().repair().changed_files(is_brief) {
             Ok(Some(changed)) => changed,
             Ok(None) if is_brief => return true,
             // The last attempt may have closed the log, and failed to open it.
@@ -92,7 +96,7 @@ impl HostedPartitions {
                 match before().filter(|it| it.failure.is_some()) {
                     Some(waiting) => waiting.changed,
                     None => {
-                        self.changed_logs.0.lock().waiting.remove(&id);
+                        self.own.0.lock().waiting.remove(&id);
                         return true;
                     }
                 }
@@ -125,7 +129,7 @@ impl HostedPartitions {
         {
             warn!("Cannot open {} again yet: {cause}", partition.name());
         }
-        let mut state = self.changed_logs.0.lock();
+        let mut state = self.own.0.lock();
         let is_reopened = matches!(outcome, Ok(true));
         if is_reopened {
             state.waiting.remove(&id);
@@ -141,12 +145,19 @@ impl HostedPartitions {
         }
         drop(state);
         if is_reopened {
-            self.synced_in_background(now, partition, partition.log().durable_end_offset(), out);
-            self.note_damage(now.mono, partition, out);
-            self.check_suspects(now.mono, partition, out);
-            self.retry_repairs(out);
+            self.hosted.synced_in_background(
+                now,
+                partition,
+                partition.log().durable_end_offset(),
+                out,
+            );
+            self.hosted.scrubber().note_damage(now.mono, partition, out);
+            self.hosted
+                .scrubber()
+                .check_suspects(now.mono, partition, out);
+            self.hosted.scrubber().retry_repairs(out);
         }
-        self.review_failed_log(partition, out);
+        self.hosted.review_failed_log(partition, out);
         is_reopened
     }
 
@@ -161,10 +172,14 @@ impl HostedPartitions {
     ) -> Result<bool, DirectoryError> {
         let leave = |log: &Log| {
             let mut deleted = Vec::new();
-            let left =
-                self.directories
-                    .leave_changed_files(now, partition, log, changed, &mut deleted);
-            let mut state = self.changed_logs.0.lock();
+            let left = self.hosted.directories.leave_changed_files(
+                now,
+                partition,
+                log,
+                changed,
+                &mut deleted,
+            );
+            let mut state = self.own.0.lock();
             state
                 .deleted
                 .entry(partition.id())
@@ -172,14 +187,16 @@ impl HostedPartitions {
                 .append(&mut deleted);
             left
         };
-        let claim = is_settled.then(|| self.claim_log(partition)).flatten();
+        let claim = is_settled
+            .then(|| self.hosted.cleaning().claim_log(partition))
+            .flatten();
         partition.replace_log(now, out, |log, install| {
             if partition.is_retired() {
                 return Ok(false);
             }
             leave(log)?;
             if claim.is_some() {
-                install(self.directories.reopen(now, partition, log)?);
+                install(self.hosted.directories.reopen(now, partition, log)?);
             }
             Ok(claim.is_some())
         })
@@ -187,13 +204,13 @@ impl HostedPartitions {
 
     /// Closes the deleted files of a log directory that are no longer needed (F3), which frees their space.
     pub(super) fn close_deleted_files(&self, now: Mono, directory: Uuid) {
-        let ids = Vec::from_iter(self.changed_logs.0.lock().deleted.keys().copied());
+        let ids = Vec::from_iter(self.own.0.lock().deleted.keys().copied());
         for id in ids {
-            let partition = self.in_service(id);
-            let is_needed = partition
-                .as_ref()
-                .is_some_and(|it| it.directory() != directory || !self.is_accounted_for(now, it));
-            let mut state = self.changed_logs.0.lock();
+            let partition = self.hosted.in_service(id);
+            let is_needed = partition.as_ref().is_some_and(|it| {
+                it.directory() != directory || !self.hosted.scrubber().is_accounted_for(now, it)
+            });
+            let mut state = self.own.0.lock();
             if is_needed || partition.is_some() && state.waiting.contains_key(&id) {
                 continue;
             }
@@ -211,8 +228,10 @@ impl HostedPartitions {
 
     /// Adds a problem for each log that could not be opened again.
     pub(super) fn report_changed_logs(&self, problems: &mut Vec<Problem>) {
-        for (id, waiting) in &self.changed_logs.0.lock().waiting {
-            if let Some((partition, cause)) = self.in_service(*id).zip(waiting.failure.as_ref()) {
+        for (id, waiting) in &self.own.0.lock().waiting {
+            if let Some((partition, cause)) =
+                self.hosted.in_service(*id).zip(waiting.failure.as_ref())
+            {
                 let text = format!(
                     "Files of {} were deleted or replaced, and its log cannot be opened again: {}. The broker keeps trying.",
                     partition.name(),

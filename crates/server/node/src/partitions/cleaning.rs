@@ -20,7 +20,7 @@ use ottla_types::{Now, Offset, PartitionIndex, TopicId, Uuid};
 use parking_lot::Mutex;
 
 use super::{
-    HostedPartitions,
+    Component,
     directories::DirectoryError,
     partition::{Claim, Partition},
 };
@@ -85,19 +85,19 @@ impl CleaningFault {
     }
 }
 
-impl HostedPartitions {
+impl<'a> Component<'a, Cleaning> {
     /// Implements [`Node::take_filthiest`](crate::Node::take_filthiest).
     pub(crate) fn take_filthiest(
         &self,
         now: Now,
         faults: &mut Vec<(Arc<Partition>, StorageError)>,
     ) -> Option<CleaningJob> {
-        if !self.may_delete() {
+        if !self.hosted.rollbacks().may_delete() {
             return None;
         }
-        let mut state = self.cleaning.state.lock();
+        let mut state = self.own.state.lock();
         let mut found = Vec::new();
-        for partition in self.map.load().iter() {
+        for partition in self.hosted.map.load().iter() {
             let config = partition.config();
             let id = id_of(partition);
             if !self.may_clean(&state, partition) {
@@ -119,7 +119,7 @@ impl HostedPartitions {
                     );
                 }
                 Err(fault) => {
-                    self.cleaning.uncleanable.lock().insert(id);
+                    self.own.uncleanable.lock().insert(id);
                     faults.push((Arc::clone(partition), fault));
                 }
             }
@@ -141,8 +141,8 @@ impl HostedPartitions {
         now: Now,
         partition: &Arc<Partition>,
     ) -> Result<Option<CleaningJob>, StorageError> {
-        let mut state = self.cleaning.state.lock();
-        if !self.may_delete() || !self.may_clean(&state, partition) {
+        let mut state = self.own.state.lock();
+        if !self.hosted.rollbacks().may_delete() || !self.may_clean(&state, partition) {
             return Ok(None);
         }
         let dirty = self.dirtiness(now, partition)?;
@@ -153,12 +153,12 @@ impl HostedPartitions {
 
     /// Implements [`Node::uncleanable_logs`](crate::Node::uncleanable_logs).
     pub(crate) fn uncleanable_logs(&self, directory: Uuid) -> usize {
-        let (failed, hosted) = (self.cleaning.uncleanable.lock().clone(), self.map.load());
+        let (failed, hosted) = (self.own.uncleanable.lock().clone(), self.hosted.map.load());
         let compacted = hosted
             .iter()
             .filter(|it| it.directory() == directory && it.config().cleanup.compact);
         let is_skipped = |it: &&Arc<Partition>| {
-            failed.contains(&id_of(it)) || !it.log().damaged_segments().is_empty()
+            failed.contains(&id_of(it)) || !it.log().repair().damaged_segments().is_empty()
         };
         compacted.filter(is_skipped).count()
     }
@@ -171,10 +171,10 @@ impl HostedPartitions {
         let id = id_of(partition);
         !partition.is_retired()
             && partition.log().fault().is_none()
-            && self.moves.of(partition).is_none()
+            && self.hosted.moves.of(partition).is_none()
             && !state.in_progress.contains(&id)
-            && !self.cleaning.uncleanable.lock().contains(&id)
-            && partition.log().damaged_segments().is_empty()
+            && !self.own.uncleanable.lock().contains(&id)
+            && partition.log().repair().damaged_segments().is_empty()
     }
 
     /// Implements [`Node::clean`](crate::Node::clean).
@@ -189,19 +189,24 @@ impl HostedPartitions {
         let mut tools = CleanTools {
             map,
             // The log may have records that were accepted under a higher limit.
-            limit: self.context.output_limit().max(OutputLimit::default()),
+            limit: self
+                .hosted
+                .context
+                .output_limit()
+                .max(OutputLimit::default()),
             throttle: &mut |bytes| {
                 has_room = space
                     .volume()
                     .admit(bytes, || (Claim::Cleaner, false))
                     .is_ok();
-                has_room && pace(bytes) && !self.is_metadata_outdated()
+                has_room && pace(bytes) && !self.hosted.rollbacks().is_metadata_outdated()
             },
         };
         let keep_from = self.first_needed_deletion(job.partition.id());
         let outcome = job
             .partition
             .log()
+            .cleaning()
             .clean_keeping_deletions(now, &job.dirty, keep_from, &mut tools);
         let outcome = outcome.map_err(|error| match has_room {
             // The directory of a removed replica is renamed, and the replica may come back.
@@ -210,7 +215,8 @@ impl HostedPartitions {
             false => StorageError::from(space.refusal()).into(),
         });
         let outcome = outcome.map_err(CleaningFault::from).and_then(|cleaned| {
-            self.directories
+            self.hosted
+                .directories
                 .store_first_dirty(&job.partition, cleaned.end)?;
             Ok(cleaned)
         });
@@ -221,10 +227,10 @@ impl HostedPartitions {
     /// Ends a cleaner thread's work on a log (K1).
     fn release<T>(&self, partition: &Partition, outcome: &Result<T, CleaningFault>) {
         let id = id_of(partition);
-        let mut state = self.cleaning.state.lock();
+        let mut state = self.own.state.lock();
         state.in_progress.remove(&id);
         if outcome.as_ref().is_err_and(|fault| !fault.is_passing()) && !partition.is_retired() {
-            self.cleaning.uncleanable.lock().insert(id);
+            self.own.uncleanable.lock().insert(id);
         }
     }
 
@@ -237,9 +243,9 @@ impl HostedPartitions {
     ) -> Result<T, CleaningFault> {
         let _claim = self.claim_log(partition).ok_or(CleanError::Interrupted)?;
         // The other replica may have compacted less.
-        let lowered = match self.directories.first_dirty(partition) {
+        let lowered = match self.hosted.directories.first_dirty(partition) {
             Some(first_dirty) if first_dirty > base => {
-                self.directories.store_first_dirty(partition, base)
+                self.hosted.directories.store_first_dirty(partition, base)
             }
             _ => Ok(()),
         };
@@ -248,20 +254,21 @@ impl HostedPartitions {
     }
 
     /// Keeps the cleaners away from a log while its segments are replaced. `None` if one has it.
-    pub(super) fn claim_log(&self, partition: &Partition) -> Option<LogClaim<'_>> {
-        let (cleaning, id) = (&self.cleaning, partition.id());
+    pub(super) fn claim_log(&self, partition: &Partition) -> Option<LogClaim<'a>> {
+        let (cleaning, id) = (self.own, partition.id());
         let is_free = cleaning.state.lock().in_progress.insert(id);
         is_free.then(|| LogClaim { cleaning, id })
     }
 
     fn dirtiness(&self, now: Now, partition: &Partition) -> Result<Dirtiness, StorageError> {
-        let kept = self.directories.first_dirty(partition);
+        let kept = self.hosted.directories.first_dirty(partition);
         let log = partition.log();
         let dirty = log.dirtiness(now.wall, partition.high_watermark(), kept)?;
         if dirty.was_reset {
             // The checkpointed offset was invalid, but would look valid once the log has grown past it. If this
             // write fails, the next check repeats it.
             let stored = self
+                .hosted
                 .directories
                 .store_first_dirty(partition, dirty.first_dirty);
             if let Err(error) = stored {

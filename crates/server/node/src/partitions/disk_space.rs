@@ -52,9 +52,9 @@ impl HostedPartitions {
         let partitions = self.partitions_in(directory.id());
         let ids = partitions.iter().map(|it| (it.topic_id(), it.index()));
         self.assignments.review(ids);
-        self.send_assignments(now, out);
+        self.assignments().send_assignments(now, out);
         for partition in &partitions {
-            self.note_followed(partition, out);
+            self.fetcher_routes().note_followed(partition, out);
         }
     }
 
@@ -85,7 +85,7 @@ impl HostedPartitions {
             let mut waiting = self.partitions_in(directory.id());
             waiting.retain(|it| !it.is_led() && it.waits_for_space());
             for partition in &waiting {
-                self.note_followed(partition, out);
+                self.fetcher_routes().note_followed(partition, out);
             }
         }
         self.follow_disk_space(now.mono, out);
@@ -99,11 +99,13 @@ impl HostedPartitions {
             let reserve = directory.and_then(|it| self.directories.reserve_file(it));
             reserve.is_some_and(|it| it.release_spare())
         };
-        let may_expire = self.may_delete();
+        let may_expire = self.rollbacks().may_delete();
         loop {
             match partition.apply_retention(now, may_expire) {
                 Err(StorageError::Io(fault)) if fault.is_no_space() && release() => {}
-                Ok(()) if !may_expire => return self.note_expired_segments(now, partition),
+                Ok(()) if !may_expire => {
+                    return self.rollbacks().note_expired_segments(now, partition);
+                }
                 outcome => return outcome,
             }
         }

@@ -17,7 +17,7 @@ use ottla_types::{BrokerId, Saturate, TopicId, Uuid};
 use parking_lot::Mutex;
 use tracing::warn;
 
-use super::{HostedPartitions, Output, Partition};
+use super::{Component, Output, Partition};
 use crate::context::{NodeContext, stored_config};
 
 const FETCHERS: &str = "num.replica.fetchers";
@@ -44,7 +44,7 @@ pub(crate) struct FetcherNews {
 }
 
 #[derive(Debug)]
-pub(super) struct FetcherRoutes {
+pub(crate) struct FetcherRoutes {
     /// Whether the node's file sets `num.replica.fetchers`.
     is_count_static: bool,
     /// The name of this broker's dynamic configuration.
@@ -125,26 +125,24 @@ impl State {
     }
 }
 
-impl HostedPartitions {
+impl Component<'_, FetcherRoutes> {
     /// Implements [`Node::size_fetchers`](crate::Node::size_fetchers).
     pub(crate) fn size_fetchers(&self, processors: usize, max_groups: usize) {
-        let mut state = self.fetcher_routes.state.lock();
+        let mut state = self.own.state.lock();
         (state.processors, state.max_groups) = (processors, max_groups);
     }
 
     /// Implements [`Node::limit_fetchers`](crate::Node::limit_fetchers).
     pub(crate) fn limit_fetchers(&self, groups: usize) {
-        self.fetcher_routes.state.lock().affordable_groups = Some(groups);
+        self.own.state.lock().affordable_groups = Some(groups);
     }
 
     /// `num.replica.fetchers`, if the operator has set it.
     pub(crate) fn configured_fetchers(&self) -> Option<usize> {
-        let (routes, count) = (
-            &self.fetcher_routes,
-            self.context.config().replication.fetchers,
-        );
+        let (routes, count) = (&self.own, self.hosted.context.config().replication.fetchers);
         let sets = |name: &str| {
-            stored_config(&self.context.image(), ConfigKind::BROKER, name).contains_key(FETCHERS)
+            stored_config(&self.hosted.context.image(), ConfigKind::BROKER, name)
+                .contains_key(FETCHERS)
         };
         (count > 1 || routes.is_count_static || sets("") || sets(&routes.own_config))
             .then(|| count.saturate())
@@ -155,10 +153,17 @@ impl HostedPartitions {
     fn sessions_per_directory(&self, state: &mut State) -> usize {
         let (configured, directories) = (
             self.configured_fetchers(),
-            self.directories.all().len().max(1),
+            self.hosted.directories.all().len().max(1),
         );
         let per_leader = configured.unwrap_or_else(|| {
-            let others = self.context.image().cluster().brokers().skip(1).count();
+            let others = self
+                .hosted
+                .context
+                .image()
+                .cluster()
+                .brokers()
+                .skip(1)
+                .count();
             state.processors / PROCESSORS_PER_FETCHER / others.max(1)
         });
         let affordable = state.affordable_groups.unwrap_or(usize::MAX) / directories;
@@ -175,7 +180,8 @@ impl HostedPartitions {
     }
 
     fn position_of(&self, directory: Uuid) -> Option<usize> {
-        self.directories
+        self.hosted
+            .directories
             .all()
             .iter()
             .position(|it| it.id() == directory)
@@ -212,7 +218,7 @@ impl HostedPartitions {
         let groups = state
             .max_groups
             .min(state.affordable_groups.unwrap_or(usize::MAX));
-        let slots = (groups / sessions / self.directories.all().len()).max(1);
+        let slots = (groups / sessions / self.hosted.directories.all().len()).max(1);
         let next_rank = state.ranks.len();
         let slot = *state.ranks.entry(leader).or_insert(next_rank) % slots;
         let group = state.group((directory, route.number, slot));
@@ -222,7 +228,7 @@ impl HostedPartitions {
 
     /// Makes the fetchers check whether, and from where, a partition must be fetched.
     pub(super) fn note_followed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
-        let mut state = self.fetcher_routes.state.lock();
+        let mut state = self.own.state.lock();
         let owner = state.owner(partition);
         if let Some(group) = owner.or_else(|| Some(self.route(&mut state, partition)?.0)) {
             state
@@ -239,7 +245,7 @@ impl HostedPartitions {
         partition: &Arc<Partition>,
         out: &mut Vec<Output>,
     ) -> Option<Route> {
-        let mut state = self.fetcher_routes.state.lock();
+        let mut state = self.own.state.lock();
         // A partition can be in the news twice, and the first entry has passed it on.
         if state.owner(partition) != Some(group) {
             return None;
@@ -253,7 +259,7 @@ impl HostedPartitions {
 
     /// The route of a partition; `None` if no group owns it.
     pub(crate) fn route_of(&self, partition: &Partition) -> Option<Route> {
-        let state = self.fetcher_routes.state.lock();
+        let state = self.own.state.lock();
         state
             .owners
             .get(&address(partition))
@@ -262,12 +268,12 @@ impl HostedPartitions {
 
     /// The number of a route among all those with its leader, for the metrics.
     pub(crate) fn fetcher_number(&self, route: Route) -> i32 {
-        (route.number * self.directories.all().len() + route.directory).saturate()
+        (route.number * self.hosted.directories.all().len() + route.directory).saturate()
     }
 
     /// Wakes the group that owns a partition.
     pub(super) fn wake_fetcher_of(&self, partition: &Partition, out: &mut Vec<Output>) {
-        let mut state = self.fetcher_routes.state.lock();
+        let mut state = self.own.state.lock();
         if let Some(group) = state.owner(partition) {
             state.wake(group, out);
         }
@@ -276,14 +282,14 @@ impl HostedPartitions {
     /// Wakes the group that runs the repairs of a log directory, and that can ask other replicas.
     pub(super) fn wake_repairs(&self, directory: Uuid, out: &mut Vec<Output>) {
         if let Some(position) = self.position_of(directory) {
-            let mut state = self.fetcher_routes.state.lock();
+            let mut state = self.own.state.lock();
             let group = state.group((position, 0, 0));
             state.wake(group, out).repairs = Some(directory);
         }
     }
 
     pub(crate) fn wake_all_fetchers(&self, out: &mut Vec<Output>) {
-        let mut state = self.fetcher_routes.state.lock();
+        let mut state = self.own.state.lock();
         for group in 0..state.news.len() {
             state.wake(group, out);
         }
@@ -291,11 +297,11 @@ impl HostedPartitions {
 
     /// Implements [`Node::take_due_fetchers`](crate::Node::take_due_fetchers).
     pub(crate) fn take_due_fetchers(&self) -> BTreeSet<usize> {
-        std::mem::take(&mut self.fetcher_routes.state.lock().due)
+        std::mem::take(&mut self.own.state.lock().due)
     }
 
     pub(crate) fn take_fetcher_news(&self, group: usize) -> FetcherNews {
-        let mut state = self.fetcher_routes.state.lock();
+        let mut state = self.own.state.lock();
         state
             .news
             .get_mut(group)
@@ -305,6 +311,11 @@ impl HostedPartitions {
 
     /// Whether the last step of a move holds the log of a partition. It waits for the disk of another log directory (R1).
     pub(crate) fn is_held_by_move(&self, partition: &Partition) -> bool {
-        partition.is_appending() && self.reported_destination(partition).is_some()
+        partition.is_appending()
+            && self
+                .hosted
+                .moves()
+                .reported_destination(partition)
+                .is_some()
     }
 }

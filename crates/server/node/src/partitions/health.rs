@@ -19,10 +19,10 @@ use crate::health::{HealthSource, LASTING, Problem, Severity, Subject};
 impl HealthSource for HostedPartitions {
     fn report(&self, now: Mono, problems: &mut Vec<Problem>) {
         problems.extend(self.directories.kept_notice());
-        self.report_rollback(now, problems);
+        self.rollbacks().report_rollback(now, problems);
         self.report_closed(problems);
-        self.report_changed_logs(problems);
-        self.report_waiting_repairs(problems);
+        self.changed_logs().report_changed_logs(problems);
+        self.scrubber().report_waiting_repairs(problems);
         self.report_held_retention(problems);
         self.report_repartitions(problems);
         problems.extend(self.directories.held_notices());

@@ -18,7 +18,7 @@ use ottla_types::{BrokerEpoch, ErrorCode, Now, PartitionIndex, Saturate, TopicId
 use parking_lot::Mutex;
 use tracing::warn;
 
-use super::{HostedPartitions, counters::IsrChange, output::Output, partition::Partition};
+use super::{Component, counters::IsrChange, output::Output, partition::Partition};
 
 type PartitionId = (TopicId, PartitionIndex);
 
@@ -38,7 +38,7 @@ struct State {
     in_flight: BTreeMap<PartitionId, (IsrProposal, IsrChange)>,
 }
 
-impl HostedPartitions {
+impl Component<'_, IsrProposals> {
     /// Sends a proposal for the in-sync set of a partition if it should change, and wakes the requests that
     /// wait for followers. To be called after each fetch of a follower, and periodically.
     pub(crate) fn update_in_sync_set(
@@ -51,8 +51,8 @@ impl HostedPartitions {
             self.queue_proposal(partition, proposal);
             self.send_proposals(out);
         }
-        self.watermark_moved(now, partition, out);
-        let deletions = self.deletions.take();
+        self.hosted.watermark_moved(now, partition, out);
+        let deletions = self.hosted.deletions.take();
         out.extend(deletions.into_iter().map(Output::Wake));
     }
 
@@ -60,7 +60,7 @@ impl HostedPartitions {
     pub(super) fn queue_proposal(&self, partition: &Partition, proposal: IsrProposal) {
         let id = (partition.topic_id(), partition.index());
         let change = partition.isr_change(&proposal);
-        let mut state = self.isr_proposals.state.lock();
+        let mut state = self.own.state.lock();
         state.pending.insert(id, (proposal, change));
     }
 
@@ -102,21 +102,27 @@ impl HostedPartitions {
         let Some(first) = partitions.first() else {
             return;
         };
-        let (config, _) = self.topic_configs(image, first.topic());
+        let (config, _) = self.hosted.topic_configs(image, first.topic());
         if config.min_insync_replicas > first.config().min_insync_replicas {
-            self.reconfigure_topic(image, partitions, out);
+            self.hosted.reconfigure_topic(image, partitions, out);
         }
     }
 
     fn schedule_lag_check(&self, now: Now, out: &mut Vec<Output>) {
-        let lag_ms: u64 = self.context.config().replication.lag_time_max_ms.saturate();
+        let lag_ms: u64 = self
+            .hosted
+            .context
+            .config()
+            .replication
+            .lag_time_max_ms
+            .saturate();
         let next = now.mono + Duration::from_millis((lag_ms / 2).max(1));
-        self.lag_check.set(next, out);
+        self.hosted.lag_check.set(next, out);
     }
 
     /// Proposes to remove the followers that lag behind from the ISRs of all partitions that this node leads.
     pub(super) fn remove_lagging_followers(&self, now: Now, out: &mut Vec<Output>) {
-        for partition in self.map.load().iter() {
+        for partition in self.hosted.map.load().iter() {
             if partition.has_followers() {
                 self.update_in_sync_set(now, partition, out);
                 self.schedule_lag_check(now, out);
@@ -131,8 +137,8 @@ impl HostedPartitions {
         reply: Result<&[IsrOutcome], &Refusal>,
         out: &mut Vec<Output>,
     ) {
-        let in_flight = std::mem::take(&mut self.isr_proposals.state.lock().in_flight);
-        let partitions = self.map.load();
+        let in_flight = std::mem::take(&mut self.own.state.lock().in_flight);
+        let partitions = self.hosted.map.load();
         let outcomes = reply.unwrap_or_else(|refusal| {
             let (count, code) = (in_flight.len(), refusal.code);
             warn!(
@@ -152,21 +158,21 @@ impl HostedPartitions {
                 outcome.outcome.as_ref().map_err(|code| *code)
             });
             match outcome {
-                Ok(_) => self.counters.isr_changed(change),
-                Err(_) => self.counters.failed_isr_updates.add(1),
+                Ok(_) => self.hosted.counters.isr_changed(change),
+                Err(_) => self.hosted.counters.failed_isr_updates.add(1),
             }
             if let Some(again) = partition.isr_decided(&proposal, outcome, out) {
-                let mut state = self.isr_proposals.state.lock();
+                let mut state = self.own.state.lock();
                 state.pending.entry(id).or_insert((again, change));
             }
-            self.watermark_moved(now, partition, out);
+            self.hosted.watermark_moved(now, partition, out);
         }
         self.send_proposals(out);
     }
 
     pub(super) fn send_proposals(&self, out: &mut Vec<Output>) {
-        let broker_epoch = self.context.broker_epoch();
-        let mut state = self.isr_proposals.state.lock();
+        let broker_epoch = self.hosted.context.broker_epoch();
+        let mut state = self.own.state.lock();
         if broker_epoch == BrokerEpoch::NONE
             || !state.in_flight.is_empty()
             || state.pending.is_empty()
@@ -195,7 +201,7 @@ impl HostedPartitions {
                 leader_recovery_state: 0,
             };
         let command = MetadataCommand::AlterPartitions(AlterPartitions {
-            broker: self.context.node_id(),
+            broker: self.hosted.context.node_id(),
             broker_epoch,
             partitions: state.in_flight.iter().map(proposal).collect(),
         });

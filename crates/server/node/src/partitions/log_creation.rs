@@ -40,7 +40,7 @@ use parking_lot::Mutex;
 use tracing::{error, warn};
 
 use super::{
-    HostedPartitions,
+    Component,
     directories::{DirectoryError, Plan},
     map::Partitions,
     output::Output,
@@ -259,21 +259,21 @@ impl PendingCreations {
     }
 }
 
-impl HostedPartitions {
+impl Component<'_, PendingCreations> {
     /// Implements [`Node::directories_with_creations`](crate::Node::directories_with_creations).
     pub(crate) fn directories_with_creations(&self) -> BTreeSet<Uuid> {
-        let state = self.pending_creations.state.lock();
+        let state = self.own.state.lock();
         let pending = state.pending.values();
         let is_unfinished =
             |pending: &&Pending| matches!(pending.stage, Stage::Unfinished | Stage::Cancelled);
         let unfinished = pending.filter(is_unfinished);
         let creating = unfinished.map(|pending| pending.directory);
-        (creating.chain(self.directories.directories_with_change())).collect()
+        (creating.chain(self.hosted.directories.directories_with_change())).collect()
     }
 
     /// Implements [`Node::directories_creating`](crate::Node::directories_creating).
     pub(crate) fn directories_creating(&self, topics: &[TopicId]) -> BTreeSet<Uuid> {
-        let state = self.pending_creations.state.lock();
+        let state = self.own.state.lock();
         let ranges = topics
             .iter()
             .map(|id| (*id, PartitionIndex(0))..=(*id, PartitionIndex(i32::MAX)));
@@ -283,19 +283,19 @@ impl HostedPartitions {
 
     /// Implements [`Node::finished_creations`](crate::Node::finished_creations).
     pub(crate) fn finished_creations(&self) -> u64 {
-        let creations = &self.pending_creations;
+        let creations = &self.own;
         creations.finished_count.load(Ordering::Acquire)
     }
 
     /// Implements [`Node::make_partitions`](crate::Node::make_partitions).
     pub(crate) fn make_partitions(&self, now: Now, directory: Uuid, out: &mut Vec<Output>) {
-        if let Some(directory) = self.directories.by_id(directory) {
-            self.directories.store_change(directory);
+        if let Some(directory) = self.hosted.directories.by_id(directory) {
+            self.hosted.directories.store_change(directory);
         }
-        let pending = &self.pending_creations;
+        let pending = &self.own;
         let creations = pending.take_queued(directory);
         let topics = BTreeSet::from_iter(creations.iter().map(|it| &*it.image.topic.name));
-        self.directories.free_names(directory, &topics);
+        self.hosted.directories.free_names(directory, &topics);
         for Creation {
             image, index, plan, ..
         } in &creations
@@ -304,7 +304,9 @@ impl HostedPartitions {
                 topic: Arc::clone(&image.topic.name),
                 partition: *index,
             };
-            self.directories.keep_renamed(image.topic.id, &name, *plan);
+            self.hosted
+                .directories
+                .keep_renamed(image.topic.id, &name, *plan);
         }
         let outcomes = self.in_parallel(&creations, |creation| {
             let outcome = self.open(now, creation);
@@ -312,45 +314,45 @@ impl HostedPartitions {
             outcome
         });
         let opened = outcomes.iter().flatten().map(|it| &*it.partition);
-        self.directories.store_opening_cuts(opened);
+        self.hosted.directories.store_opening_cuts(opened);
         let finished = creations.into_iter().zip(outcomes);
         let finished = finished.map(|(creation, outcome)| Finished { creation, outcome });
         for partition in pending.finish(finished) {
             let id = partition.id();
             self.retire_created(partition, out);
             // The undelete queued no creation, since this cancelled one was still pending.
-            if self.directories.is_undeleted(id.0) {
+            if self.hosted.directories.is_undeleted(id.0) {
                 pending.state.lock().lacking_space.insert(id);
             }
         }
-        self.process_disk_failures(out);
+        self.hosted.process_disk_failures(out);
     }
 
     /// Implements [`Node::host_created`](crate::Node::host_created).
     pub(crate) fn host_created(&self, now: Now, out: &mut Vec<Output>) -> Vec<ApplyFault> {
-        let faults = self.host_finished(now, &self.context.image(), None, out);
-        self.send_assignments(now.mono, out);
+        let faults = self.host_finished(now, &self.hosted.context.image(), None, out);
+        self.hosted.assignments().send_assignments(now.mono, out);
         faults
     }
 
     /// Implements [`Node::lacks_space`](crate::Node::lacks_space).
     pub(crate) fn lacks_space(&self) -> bool {
-        let state = self.pending_creations.state.lock();
+        let state = self.own.state.lock();
         !state.lacking_space.is_empty()
     }
 
     /// Implements [`Node::retry_creations`](crate::Node::retry_creations).
     pub(crate) fn retry_creations(&self) {
-        let creations = &self.pending_creations;
+        let creations = &self.own;
         let lacking_space = std::mem::take(&mut creations.state.lock().lacking_space);
-        let image = self.context.image();
-        let partitions = self.map.load();
+        let image = self.hosted.context.image();
+        let partitions = self.hosted.map.load();
         let wanted = lacking_space.iter().filter_map(|(id, index)| {
             let topic = image.topics().by_id(*id)?;
             let record = topic.partition(*index)?;
             let is_missing =
                 partitions.by_id(*id, index.0).is_none() && !creations.contains(*id, *index);
-            (is_missing && self.must_host(&image, topic, *index, record))
+            (is_missing && self.hosted.must_host(&image, topic, *index, record))
                 .then_some((topic, *index, record))
         });
         self.create(&image, &wanted.collect::<Vec<_>>(), true);
@@ -371,7 +373,7 @@ impl HostedPartitions {
             };
             let at_creation = Arc::new(TopicAtCreation {
                 topic: Arc::clone(topic),
-                configs: self.topic_configs(image, &topic.name),
+                configs: self.hosted.topic_configs(image, &topic.name),
                 tiering: Tiering::of(image, &topic.name),
                 offset: image.position().offset,
                 is_retry,
@@ -386,35 +388,36 @@ impl HostedPartitions {
                     topic: Arc::clone(&topic.name),
                     partition: *index,
                 };
-                let assigned = record.directory_of(self.context.node_id());
+                let assigned = record.directory_of(self.hosted.context.node_id());
                 let assigned = assigned.unwrap_or(Uuid::UNASSIGNED_DIR);
-                let plan = self.directories.plan(topic.id, &name, assigned);
+                let plan = self.hosted.directories.plan(topic.id, &name, assigned);
                 // Once this broker serves, `LOST` means that the log could not be created earlier.
                 let is_starting = || {
-                    self.context
+                    self.hosted
+                        .context
                         .own_registration(image)
                         .is_none_or(|own| own.fenced)
                 };
                 let was_full = plan.is_new() && assigned == Uuid::LOST_DIR && is_starting();
                 if was_full {
-                    self.assignments.note_recreated((topic.id, *index));
+                    self.hosted.assignments.note_recreated((topic.id, *index));
                 }
                 if plan.is_new()
                     && !is_retry
-                    && (was_full || self.directories.was_in_lost_directory(assigned))
+                    && (was_full || self.hosted.directories.was_in_lost_directory(assigned))
                 {
                     if !was_full {
-                        self.note_emptied((topic.id, *index));
+                        self.hosted.losses().note_emptied((topic.id, *index));
                     }
                     match record.replicas.len() {
                         1 => without_copy.add(&name),
                         _ => recreated.add(&name),
                     }
                 }
-                self.pending_creations.queue(Creation {
+                self.own.queue(Creation {
                     image: Arc::clone(&at_creation),
                     index: *index,
-                    leader: self.assignment(image, record).leader,
+                    leader: self.hosted.assignment(image, record).leader,
                     record: Arc::clone(&shared),
                     plan,
                 });
@@ -439,9 +442,9 @@ impl HostedPartitions {
 
     /// Cancels the creations of a deleted topic.
     pub(super) fn cancel_creations(&self, topic: TopicId, out: &mut Vec<Output>) {
-        let (queued, opened) = self.pending_creations.cancel(topic);
+        let (queued, opened) = self.own.cancel(topic);
         for creation in queued {
-            self.directories.release_plan(creation.plan);
+            self.hosted.directories.release_plan(creation.plan);
         }
         for partition in opened {
             self.retire_created(partition, out);
@@ -451,7 +454,7 @@ impl HostedPartitions {
     /// Retires a partition that was never hosted, since its topic was deleted or its replica was moved.
     fn retire_created(&self, partition: Arc<Partition>, out: &mut Vec<Output>) {
         partition.retire(out);
-        let directory = self.directories.retire(partition);
+        let directory = self.hosted.directories.retire(partition);
         out.extend(directory.map(Output::RemovePartitions));
     }
 
@@ -464,11 +467,11 @@ impl HostedPartitions {
         others: Option<Partitions>,
         out: &mut Vec<Output>,
     ) -> Vec<ApplyFault> {
-        let finished = self.pending_creations.take_finished();
+        let finished = self.own.take_finished();
         if finished.is_empty() && others.is_none() {
             return Vec::new();
         }
-        let mut partitions = others.unwrap_or_else(|| Partitions::clone(&self.map.load()));
+        let mut partitions = others.unwrap_or_else(|| Partitions::clone(&self.hosted.map.load()));
         let ids: Vec<Id> = finished.iter().map(|it| it.creation.id()).collect();
         let mut faults = Vec::new();
         let mut lacking_space = Vec::new();
@@ -476,7 +479,8 @@ impl HostedPartitions {
             let Finished { creation, outcome } = finished;
             let of_topic = &creation.image;
             let record = image.topics().partition(of_topic.topic.id, creation.index);
-            let has_left = record.is_some_and(|it| !it.replicas.contains(&self.context.node_id()))
+            let has_left = record
+                .is_some_and(|it| !it.replicas.contains(&self.hosted.context.node_id()))
                 && of_topic.offset < image.position().offset;
             match outcome {
                 Ok(opened) if has_left => self.retire_created(opened.partition, out),
@@ -497,25 +501,26 @@ impl HostedPartitions {
         let hosted: Vec<_> = hosted.collect();
         for (creation, opened) in &hosted {
             self.apply_newer_image(now, image, creation, &opened.partition, out);
-            self.role_changed(now, &opened.partition, out);
+            self.hosted.role_changed(now, &opened.partition, out);
         }
         let partition = |(_, opened): &(_, OpenedPartition)| Arc::clone(&opened.partition);
         partitions.extend(hosted.iter().map(partition));
-        self.map.store(Arc::new(partitions));
-        self.pending_creations.end_hosting(lacking_space);
-        self.assignments.review(ids);
+        self.hosted.map.store(Arc::new(partitions));
+        self.own.end_hosting(lacking_space);
+        self.hosted.assignments.review(ids);
         if !hosted.is_empty() {
-            self.start_scrub(now.mono, out);
+            self.hosted.scrubber().start_scrub(now.mono, out);
         }
-        self.process_disk_failures(out);
+        self.hosted.process_disk_failures(out);
         for (creation, opened) in hosted {
             let partition = opened.partition;
             match opened.moving_to {
                 Ok(None) => {}
                 // An earlier process has not finished a move: continue it.
-                Ok(Some((dir_index, directory))) => {
-                    self.start_move(&partition, dir_index, directory, out)
-                }
+                Ok(Some((dir_index, directory))) => self
+                    .hosted
+                    .moves()
+                    .start_move(&partition, dir_index, directory, out),
                 Err(source) => {
                     faults.push(ApplyFault::of(
                         &creation.image.topic,
@@ -525,8 +530,8 @@ impl HostedPartitions {
                 }
             }
             // The log directory may have failed between the opening of the log and the hosting of the partition.
-            if let Some(cause) = self.directories.fault_of(partition.directory()) {
-                self.take_out_of_service(&partition, cause, out);
+            if let Some(cause) = self.hosted.directories.fault_of(partition.directory()) {
+                self.hosted.take_out_of_service(&partition, cause, out);
             }
         }
         faults
@@ -537,7 +542,7 @@ impl HostedPartitions {
         let (plan, topic) = (creation.plan, &creation.image.topic.name);
         if plan.is_new()
             || error.is_shortage()
-            || self.directories.fault_of(plan.directory).is_some()
+            || self.hosted.directories.fault_of(plan.directory).is_some()
         {
             return;
         }
@@ -547,8 +552,12 @@ impl HostedPartitions {
             Escaped(with_causes(error))
         );
         let problem = Problem::new(Severity::Degraded, "a replica cannot be opened", text);
-        let raised = self.context.problems().raise(problem.of_topic(topic));
-        let mut state = self.pending_creations.state.lock();
+        let raised = self
+            .hosted
+            .context
+            .problems()
+            .raise(problem.of_topic(topic));
+        let mut state = self.own.state.lock();
         state.unopened.insert(creation.id(), raised);
     }
 
@@ -566,23 +575,29 @@ impl HostedPartitions {
         let Some(record) = topic.and_then(|topic| topic.partition(creation.index)) else {
             return;
         };
-        let local = self.context.node_id();
+        let local = self.hosted.context.node_id();
         let has_left = record.adding_replicas.contains(&local)
             && !self
+                .hosted
                 .directories
                 .was_adding_in(partition, record.leader_epoch)
-            || self.directories.is_outdated(partition.directory());
+            || self.hosted.directories.is_outdated(partition.directory());
         if has_left
             && !record.isr.contains(&local)
             && !record.eligible_leader_replicas.contains(&local)
         {
             partition.note_outdated();
         }
-        self.follow_membership(image, record, partition, out);
+        self.hosted
+            .log_reports()
+            .follow_membership(image, record, partition, out);
         if creation.image.offset < image.position().offset {
-            self.raise_min_isr(image, &[partition], out);
-            self.follow_record(now, image, record, partition, out);
-            let (config, log_config) = self.topic_configs(image, name);
+            self.hosted
+                .isr_proposals()
+                .raise_min_isr(image, &[partition], out);
+            self.hosted
+                .follow_record(now, image, record, partition, out);
+            let (config, log_config) = self.hosted.topic_configs(image, name);
             partition.follow_tiering(Tiering::of(image, name));
             partition.reconfigure(config, log_config, out);
         }
@@ -593,14 +608,14 @@ impl HostedPartitions {
         let (topic, index) = (&creation.image.topic, creation.index);
         let record = &creation.record;
         let (config, log_config) = creation.image.configs.clone();
-        let directories = &self.directories;
+        let directories = &self.hosted.directories;
         let name = TopicPartition {
             topic: Arc::clone(&topic.name),
             partition: index,
         };
         // Opening it as a plain log would raise its start past any remote segments, which would later be deleted.
         let may_be_tiered = creation.image.tiering == Tiering::Unset
-            && self.context.serves_tiering()
+            && self.hosted.context.serves_tiering()
             && directories.has_log_start(creation.plan, &name);
         let replica = ReplicaState {
             is_tiered: creation.image.tiering == Tiering::On || may_be_tiered,
@@ -617,17 +632,23 @@ impl HostedPartitions {
             leader: creation.leader,
             update: LeaderUpdate::clone(record),
         };
-        if assigned.leader == self.context.node_id() {
+        if assigned.leader == self.hosted.context.node_id() {
             log.assign_epoch(record.leader_epoch)?;
         }
-        let lag_time_max =
-            Duration::from_millis(self.context.config().replication.lag_time_max_ms.saturate());
+        let lag_time_max = Duration::from_millis(
+            self.hosted
+                .context
+                .config()
+                .replication
+                .lag_time_max_ms
+                .saturate(),
+        );
         let identity = PartitionIdentity {
             topic: Arc::clone(&topic.name),
             topic_id: topic.id,
             index,
-            local: self.context.node_id(),
-            counters: self.counters.of_topic(topic.id),
+            local: self.hosted.context.node_id(),
+            counters: self.hosted.counters.of_topic(topic.id),
         };
         let start = (now, &assigned, opened.high_watermark);
         let partition = Partition::new(identity, opened.log, config, start, lag_time_max);
@@ -636,7 +657,7 @@ impl HostedPartitions {
             partition.hold_remote_start();
         }
         Ok(OpenedPartition {
-            moving_to: self.find_move(topic, &partition),
+            moving_to: self.hosted.moves().find_move(topic, &partition),
             partition: Arc::new(partition),
         })
     }
@@ -645,6 +666,7 @@ impl HostedPartitions {
     /// results are in the order of the items.
     fn in_parallel<T: Sync, R: Send>(&self, items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
         let threads: usize = self
+            .hosted
             .context
             .config()
             .logs

@@ -15,7 +15,7 @@ use ottla_types::{
 use parking_lot::Mutex;
 use tracing::{debug, warn};
 
-use super::{Alarm, HostedPartitions, Output, Partition};
+use super::{Alarm, Component, Output, Partition};
 use crate::support::Summary;
 
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -23,7 +23,7 @@ const INTERVAL: Duration = Duration::from_millis(500);
 const PATIENCE: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
-pub(super) struct LogReports {
+pub(crate) struct LogReports {
     state: Mutex<State>,
     pub(super) next: Alarm,
 }
@@ -38,7 +38,7 @@ struct State {
     is_due: bool,
 }
 
-impl HostedPartitions {
+impl Component<'_, LogReports> {
     /// Applies the parts of a partition's metadata that say how far its log can be trusted.
     pub(super) fn follow_membership(
         &self,
@@ -47,10 +47,15 @@ impl HostedPartitions {
         partition: &Arc<Partition>,
         out: &mut Vec<Output>,
     ) {
-        partition.log().set_replicated(record.replicas.len() > 1);
-        let own = self.context.own_registration(image);
+        partition
+            .log()
+            .repair()
+            .set_replicated(record.replicas.len() > 1);
+        let own = self.hosted.context.own_registration(image);
         if record.leader.is_some() && own.is_some_and(|own| record.isr.contains(&own.id)) {
-            self.note_in_sync(image, record, partition, out);
+            self.hosted
+                .losses()
+                .note_in_sync(image, record, partition, out);
         }
     }
 
@@ -62,7 +67,7 @@ impl HostedPartitions {
                 .partition(*index)
                 .is_some_and(|it| it.leader.is_none())
         });
-        self.log_reports
+        self.own
             .state
             .lock()
             .leaderless
@@ -77,10 +82,10 @@ impl HostedPartitions {
         outcome: Result<(), ErrorCode>,
         out: &mut Vec<Output>,
     ) {
-        let mut state = self.log_reports.state.lock();
+        let mut state = self.own.state.lock();
         state.awaited_until = Mono(0);
         match outcome {
-            Ok(()) if state.is_due => self.log_reports.next.set(now, out),
+            Ok(()) if state.is_due => self.own.next.set(now, out),
             Ok(()) => {}
             Err(code) => {
                 debug!("The controller has not taken the report of this broker's logs: {code}")
@@ -90,19 +95,21 @@ impl HostedPartitions {
 
     /// The replicas without a leader.
     pub(super) fn leaderless(&self) -> BTreeSet<ReplicaId> {
-        self.log_reports.state.lock().leaderless.clone()
+        self.own.state.lock().leaderless.clone()
     }
 
     /// Whether the active controller reads the reports.
     pub(super) fn has_report_reader(&self, image: &Image) -> bool {
-        let controller = image.cluster().controller(self.context.active_controller());
+        let controller = image
+            .cluster()
+            .controller(self.hosted.context.active_controller());
         controller.is_some_and(|it| Consent::of(it.incarnation_id).compares_logs())
     }
 
     pub(super) fn report_logs(&self, now: Mono, out: &mut Vec<Output>) {
-        let mut damaged = self.scrubber.damaged();
-        let state = &mut *self.log_reports.state.lock();
-        let (image, local) = (self.context.image(), self.context.node_id());
+        let mut damaged = self.hosted.scrubber.damaged();
+        let state = &mut *self.own.state.lock();
+        let (image, local) = (self.hosted.context.image(), self.hosted.context.node_id());
         let record_of = |id: &ReplicaId| {
             let record = image.topics().partition(id.0, id.1);
             record.filter(|it| it.replicas.len() > 1 && it.replicas.contains(&local))
@@ -115,16 +122,16 @@ impl HostedPartitions {
         if state.leaderless.is_empty() && damaged.is_empty() {
             return;
         }
-        self.log_reports.next.set(now + INTERVAL, out);
+        self.own.next.set(now + INTERVAL, out);
         state.is_due = now < state.awaited_until;
-        let own = self.context.own_registration(&image);
+        let own = self.hosted.context.own_registration(&image);
         let Some(own) = own.filter(|_| !state.is_due && self.has_report_reader(&image)) else {
             return;
         };
         let (mut logs, mut short) = (Vec::new(), Summary::default());
         for id in state.leaderless.union(&damaged) {
             let Some(record) =
-                record_of(id).filter(|_| !self.pending_creations.contains(id.0, id.1))
+                record_of(id).filter(|_| !self.hosted.pending_creations.contains(id.0, id.1))
             else {
                 continue;
             };
@@ -138,7 +145,7 @@ impl HostedPartitions {
                 condition: LogCondition::Missing,
                 is_damaged: damaged.contains(id),
             };
-            if let Some(partition) = self.in_service(*id) {
+            if let Some(partition) = self.hosted.in_service(*id) {
                 partition.describe_log(&mut report);
                 if report.condition == LogCondition::Short
                     && record.leader.is_none()

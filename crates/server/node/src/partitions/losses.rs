@@ -35,7 +35,7 @@ use ottla_types::{
 use parking_lot::Mutex;
 use tracing::{debug, error, warn};
 
-use super::{HostedPartitions, Output, Partition, scrub::without};
+use super::{Component, Output, Partition, scrub::without};
 
 const LONGEST_WAIT: Duration = Duration::from_secs(600);
 /// The times after which a request is repeated if the metadata does not show its changes, or if it was refused.
@@ -48,7 +48,7 @@ const KEPT_MS: i64 = 30 * 24 * KEPT_WHEN_FULL_MS;
 const KEPT_WHEN_FULL_MS: i64 = 60 * 60 * 1000;
 
 #[derive(Debug, Default)]
-pub(super) struct Losses(Mutex<State>);
+pub(crate) struct Losses(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
@@ -232,17 +232,17 @@ fn keys(image: &Image) -> impl Iterator<Item = &String> {
         .filter(|it| it.starts_with(LOSS))
 }
 
-impl HostedPartitions {
+impl Component<'_, Losses> {
     /// The records about the holes of a log, without those of earlier records with the same offsets.
     pub(crate) fn recorded_holes(&self, partition: &Partition) -> Vec<Loss> {
-        let mut all = self.losses.0.lock().of(partition.id());
+        let mut all = self.own.0.lock().of(partition.id());
         all.retain(|it| it.is_hole() && partition.log().epoch_at(it.start) <= Some(it.epoch));
         all
     }
 
     /// Whether the evidence of a replica's losses must stay (E1).
     pub(super) fn awaits_record(&self, now: Mono, id: ReplicaId) -> bool {
-        self.losses.0.lock().awaits_record(now, id)
+        self.own.0.lock().awaits_record(now, id)
     }
 
     /// Records the part of `loss` that is not on record yet.
@@ -254,7 +254,7 @@ impl HostedPartitions {
         out: &mut Vec<Output>,
     ) {
         let holes = loss.is_hole().then(|| self.recorded_holes(partition));
-        let mut state = self.losses.0.lock();
+        let mut state = self.own.0.lock();
         let known = holes.unwrap_or_else(|| {
             let all = state.of(loss.id).into_iter();
             all.filter(|it| match loss.reuses_offsets() {
@@ -284,7 +284,7 @@ impl HostedPartitions {
         out: &mut Vec<Output>,
     ) {
         let holes = self.recorded_holes(partition);
-        let mut state = self.losses.0.lock();
+        let mut state = self.own.0.lock();
         for loss in holes {
             if loss.is_open() && loss.start < offsets.end && offsets.start < loss.end {
                 state.remove(&loss);
@@ -305,30 +305,31 @@ impl HostedPartitions {
         let [before, after] = [old, image].map(|it| it.configs().broker_default().map(Arc::as_ptr));
         if before != after
             && keys(old).ne(keys(image))
-            && self.context.config().identity.roles.broker
+            && self.hosted.context.config().identity.roles.broker
         {
-            let mut state = self.losses.0.lock();
+            let mut state = self.own.0.lock();
             let former = std::mem::take(&mut state.stored);
             state.follow(image);
             let changed = state
                 .stored
                 .iter()
                 .filter(|(id, losses)| former.get(id) != Some(losses));
-            for partition in changed.filter_map(|(id, _)| self.in_service(*id)) {
+            for partition in changed.filter_map(|(id, _)| self.hosted.in_service(*id)) {
                 partition.unlist_spare_files();
-                Self::expire_set_aside_soon(&partition, out);
+                Losses::expire_set_aside_soon(&partition, out);
             }
             state.advance(now, out);
             drop(state);
-            self.retry_repairs(out);
+            self.hosted.scrubber().retry_repairs(out);
             // Readers of acknowledged holes wait for their gaps from now on.
             for partition in self
+                .hosted
                 .scrubber
                 .damaged()
                 .into_iter()
-                .filter_map(|id| self.in_service(id))
+                .filter_map(|id| self.hosted.in_service(id))
             {
-                self.note_damage(now, &partition, out);
+                self.hosted.scrubber().note_damage(now, &partition, out);
             }
         }
     }
@@ -343,16 +344,16 @@ impl HostedPartitions {
             "The controller refuses to change the records of losses or of older metadata ({code}), so a restart of this broker may forget a loss. \
              Give the brokers the right ALTER_CONFIGS on the cluster."
         );
-        let mut state = self.losses.0.lock();
+        let mut state = self.own.0.lock();
         state.next_request = now + REFUSED_INTERVAL;
         state.end_waits();
     }
 
     /// The periodic work.
     pub(super) fn review_losses(&self, now: Now, out: &mut Vec<Output>) {
-        let mut state = self.losses.0.lock();
+        let mut state = self.own.0.lock();
         // The image is loaded under the lock, so it is at least as new as the records.
-        state.expire(now, &self.context.image());
+        state.expire(now, &self.hosted.context.image());
         state.advance(now.mono, out);
         drop(state);
         self.search_returned(out);
@@ -360,7 +361,7 @@ impl HostedPartitions {
 
     /// The losses that no operator has acknowledged, the newest first.
     pub(super) fn open_losses(&self) -> Vec<OpenLoss> {
-        let (image, state) = (self.context.image(), self.losses.0.lock());
+        let (image, state) = (self.hosted.context.image(), self.own.0.lock());
         let all = state.partitions().into_iter().flat_map(|id| state.of(id));
         let mut open = Vec::from_iter(all.filter(Loss::is_open).filter_map(|loss| {
             Some(OpenLoss {

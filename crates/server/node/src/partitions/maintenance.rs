@@ -59,7 +59,7 @@ impl HostedPartitions {
         partition.sync_ended(out);
         self.count_sync(partition.directory(), out);
         if !partition.is_led() {
-            self.wake_fetcher_of(partition, out);
+            self.fetcher_routes().wake_fetcher_of(partition, out);
         }
     }
 
@@ -79,7 +79,7 @@ impl HostedPartitions {
         }
         self.count_sync(partition.directory(), out);
         if !partition.is_led() {
-            self.wake_fetcher_of(partition, out);
+            self.fetcher_routes().wake_fetcher_of(partition, out);
         }
     }
 
@@ -105,7 +105,7 @@ impl HostedPartitions {
         directory: Uuid,
         out: &mut Vec<Output>,
     ) -> Result<(), DirectoryError> {
-        self.delete_cancelled_copies(directory);
+        self.moves().delete_cancelled_copies(directory);
         let mut has_retired_journal = false;
         let outcome = self.in_directory(directory, out, |directory| {
             let was_ready = directory.journal().is_ready();
@@ -181,9 +181,9 @@ impl HostedPartitions {
         partition.log().take_out_of_service(cause);
         partition.wake_all(out);
         self.observer.log_failed(partition, out);
-        self.note_followed(partition, out);
+        self.fetcher_routes().note_followed(partition, out);
         // The controller may not know yet that the replica is in the failed directory.
-        self.review_directory(partition, out);
+        self.assignments().review_directory(partition, out);
     }
 
     fn fatal_reason(&self, failed: &std::path::Path) -> Option<String> {
@@ -320,7 +320,7 @@ impl HostedPartitions {
             let checkpointed = self.checkpoint_log(now, &partition, out);
             outcome = outcome.and(checkpointed);
         }
-        self.review_kept_evidence();
+        self.losses().review_kept_evidence();
         let reviewed = self.in_directory(directory, out, |it| {
             self.directories.review_kept(it, Some(now))
         });
@@ -419,7 +419,7 @@ impl HostedPartitions {
     ) -> Result<(), StorageError> {
         let mut outcome = Ok(());
         for partition in &self.partitions_in(directory) {
-            if self.awaits_record(now.mono, partition.id()) {
+            if self.losses().awaits_record(now.mono, partition.id()) {
                 continue;
             }
             match self.retain(now, partition) {
@@ -430,7 +430,7 @@ impl HostedPartitions {
                     outcome = outcome.and(Err(fault));
                 }
             }
-            self.expire_set_aside(now, partition);
+            self.losses().expire_set_aside(now, partition);
         }
         self.review_journal(directory, out);
         outcome

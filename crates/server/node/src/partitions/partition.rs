@@ -457,8 +457,12 @@ impl Partition {
         if is_changed {
             old.space.set_aside().forget(self.id());
             // The setting may have changed while the new log was opened.
-            self.log().set_tiered(old.log.is_tiered());
-            self.log().set_replicated(old.log.is_replicated());
+            self.log()
+                .tiering()
+                .set_tiered(old.log.tiering().is_tiered());
+            self.log()
+                .repair()
+                .set_replicated(old.log.repair().is_replicated());
             // This fails only if the old log is out of service already.
             drop(old.log.abandon());
             self.synced(self.log().durable_end_offset(), out);

@@ -10,7 +10,7 @@ use std::{
 
 use ottla_types::{Mono, Saturate};
 
-use super::{Acks, HostedPartitions, Partition};
+use super::{Acks, Component, Partition};
 
 /// The longest normal time between two ticks, with and without fast failover. No broker is fenced that soon.
 const FAST_LIMIT: Duration = Duration::from_secs(1);
@@ -21,7 +21,7 @@ const NEWS_DELAY: Duration = Duration::from_secs(2);
 const MEMORY: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
-pub(super) struct Pauses {
+pub(crate) struct Pauses {
     /// The last tick, and the end of the last pause; 0 for none.
     awake_at: AtomicU64,
     ended_at: AtomicU64,
@@ -47,30 +47,30 @@ pub(crate) struct Pause {
     pub(super) was_long: bool,
 }
 
-impl HostedPartitions {
+impl Component<'_, Pauses> {
     /// To be called in every tick.
     pub(super) fn note_awake(&self, now: Mono) {
         self.detect_pause(now);
         // The ticks are regular only while there are partitions to scrub.
-        let is_ticking = self.scrubber.next_round.due().is_some();
-        self.pauses
+        let is_ticking = self.hosted.scrubber.next_round.due().is_some();
+        self.own
             .awake_at
             .store(if is_ticking { now.0 } else { 0 }, Ordering::Release);
     }
 
     fn detect_pause(&self, now: Mono) {
-        let awake_at = Mono(self.pauses.awake_at.load(Ordering::Acquire));
+        let awake_at = Mono(self.own.awake_at.load(Ordering::Acquire));
         let gap = now.since(awake_at);
         if gap <= FAST_LIMIT || awake_at == Mono(0) {
             return;
         }
-        let config = self.context.static_config();
+        let config = self.hosted.context.static_config();
         if gap > SLOW_LIMIT || config.fast_failover().is_enabled {
             let session = Duration::from_millis(config.identity.session_timeout_ms.saturate());
-            self.pauses
+            self.own
                 .was_long
                 .store(gap > session / 2, Ordering::Release);
-            self.pauses.ended_at.fetch_max(now.0, Ordering::AcqRel);
+            self.own.ended_at.fetch_max(now.0, Ordering::AcqRel);
         }
     }
 
@@ -80,8 +80,15 @@ impl HostedPartitions {
             return false;
         }
         self.detect_pause(now);
-        self.pauses.ended_at.load(Ordering::Acquire) > began.0
-            && self.context.image().cluster().brokers().nth(1).is_some()
+        self.own.ended_at.load(Ordering::Acquire) > began.0
+            && self
+                .hosted
+                .context
+                .image()
+                .cluster()
+                .brokers()
+                .nth(1)
+                .is_some()
     }
 
     /// The terms on which a write with `acks` is answered now.
@@ -91,11 +98,11 @@ impl HostedPartitions {
         }
         // A request may come before the first tick after the pause.
         self.detect_pause(now);
-        let ended_at = Mono(self.pauses.ended_at.load(Ordering::Acquire));
+        let ended_at = Mono(self.own.ended_at.load(Ordering::Acquire));
         if ended_at == Mono(0) || now.since(ended_at) > MEMORY {
             return acks;
         }
-        let was_long = self.pauses.was_long.load(Ordering::Acquire);
+        let was_long = self.own.was_long.load(Ordering::Acquire);
         partition.acks_after(Pause {
             ended_at,
             is_recent: now.since(ended_at) < NEWS_DELAY,

@@ -8,6 +8,7 @@ use tracing::{info, warn};
 
 use super::{
     HostedPartitions,
+    losses::Losses,
     output::Output,
     partition::{CopyError, Partition, Truncation},
 };
@@ -20,7 +21,8 @@ impl HostedPartitions {
         // The update from a newer image, on the publisher's thread, must not be overwritten.
         loop {
             let image = self.context.image();
-            self.update_followers(now, &image, partition, out);
+            self.isr_proposals()
+                .update_followers(now, &image, partition, out);
             if Arc::ptr_eq(&image, &self.context.image()) {
                 break;
             }
@@ -29,15 +31,16 @@ impl HostedPartitions {
         if partition.is_led() && is_uncommitted || partition.waits_for_sync() {
             partition.ask_sync(out);
         }
-        self.note_followed(partition, out);
+        self.fetcher_routes().note_followed(partition, out);
         // The gaps that readers pass are reported from the first fetch on.
         if partition
             .log()
+            .repair()
             .damaged_segments()
             .iter()
             .any(|it| !it.bridged().is_empty())
         {
-            self.note_damage(now.mono, partition, out);
+            self.scrubber().note_damage(now.mono, partition, out);
         }
     }
 
@@ -56,13 +59,13 @@ impl HostedPartitions {
         let log = partition.log();
         let (start, end) = (log.log_start_offset(), log.log_end_offset());
         let committed = partition.high_watermark();
-        let mut kind = match self.has_open_loss(partition) {
+        let mut kind = match self.losses().has_open_loss(partition) {
             true => SetAside::Doubtful,
             false => SetAside::Diverged,
         };
-        if let Some(loss) = self.lost_by(now, partition, cut) {
-            self.record_loss(now.mono, partition, &loss, out);
-            if self.awaits_record(now.mono, partition.id()) {
+        if let Some(loss) = self.losses().lost_by(now, partition, cut) {
+            self.losses().record_loss(now.mono, partition, &loss, out);
+            if self.losses().awaits_record(now.mono, partition.id()) {
                 partition.bounds_unknown();
                 return Err(CopyError::UnrecordedLoss);
             }
@@ -73,7 +76,7 @@ impl HostedPartitions {
         // The only copy of lost records waits for space, until the operator acknowledges their loss.
         if kind == SetAside::Committed
             && matches!(&truncated, Err(CopyError::Storage(StorageError::Io(it))) if it.is_no_space())
-            && self.has_only_acknowledged_losses(partition)
+            && self.losses().has_only_acknowledged_losses(partition)
         {
             kind = SetAside::Diverged;
             truncated = partition.truncate(now, (cut, Some(kind)), note, out);
@@ -81,8 +84,8 @@ impl HostedPartitions {
         self.process_disk_failures(out);
         truncated?;
         let (name, new_end) = (partition.name(), partition.log().log_end_offset());
-        self.scrub_soon(partition);
-        Self::expire_set_aside_soon(partition, out);
+        self.scrubber().scrub_soon(partition);
+        Losses::expire_set_aside_soon(partition, out);
         // Without a loss, the log gets its committed records back.
         let lost_from = if kind == SetAside::Committed {
             new_end

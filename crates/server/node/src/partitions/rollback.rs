@@ -27,8 +27,7 @@ use parking_lot::Mutex;
 use tracing::{error, info, warn};
 
 use super::{
-    HostedPartitions, Output, Partition, directories::BucketChange, is_tiering_abandoned,
-    output::DiskTask,
+    Component, Output, Partition, directories::BucketChange, is_tiering_abandoned, output::DiskTask,
 };
 use crate::{
     health::{LASTING, Problem, Severity, Subject},
@@ -41,7 +40,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const NAMES_BYTES: usize = 1200;
 
 #[derive(Debug, Default)]
-pub(super) struct Rollbacks(Mutex<State>);
+pub(crate) struct Rollbacks(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
@@ -54,28 +53,33 @@ struct State {
     has_expired: BTreeMap<ReplicaId, bool>,
 }
 
-impl HostedPartitions {
+impl Component<'_, Rollbacks> {
     /// Whether retention, compaction and the expiry of deleted topics may run.
     pub(crate) fn may_delete(&self) -> bool {
-        self.directories.may_delete(&self.context.image())
+        self.hosted
+            .directories
+            .may_delete(&self.hosted.context.image())
     }
 
     /// Whether this broker has noticed older metadata. Unlike [`Self::may_delete`], this is cheap enough for a running cleaner.
     pub(super) fn is_metadata_outdated(&self) -> bool {
-        self.rollbacks.0.lock().since.is_some()
+        self.own.0.lock().since.is_some()
     }
 
     /// Must get each image with changed settings, and the first one, before its logs are created.
     pub(crate) fn expect_change(&self, image: &Image) {
-        if self.context.static_config().identity.roles.broker {
-            self.directories.expect_change(image);
+        if self.hosted.context.static_config().identity.roles.broker {
+            self.hosted.directories.expect_change(image);
         }
     }
 
     /// Must get the first image. The bucket may know more than a cluster whose disks were all restored from snapshots.
     pub(crate) fn await_bucket(&self, image: &Image) {
-        if self.context.serves_tiering() && image.topics().by_name(CATALOGUE_TOPIC).is_some() {
-            self.directories.set_bucket_change(BucketChange::Awaited);
+        if self.hosted.context.serves_tiering() && image.topics().by_name(CATALOGUE_TOPIC).is_some()
+        {
+            self.hosted
+                .directories
+                .set_bucket_change(BucketChange::Awaited);
         }
     }
 
@@ -86,23 +90,23 @@ impl HostedPartitions {
         change: BucketChange,
         out: &mut Vec<Output>,
     ) {
-        self.directories.set_bucket_change(change);
+        self.hosted.directories.set_bucket_change(change);
         self.review_rollback(now, out);
     }
 
     /// Follows a published image with changed settings or partitions.
     pub(crate) fn follow_rollback(&self, now: Mono, out: &mut Vec<Output>) {
-        self.directories.note_published_change();
+        self.hosted.directories.note_published_change();
         self.review_rollback(now, out);
         if !self.is_metadata_outdated() {
             return;
         }
         // During the wait, this finds out what the new settings would delete.
-        for partition in self.map.load().iter() {
+        for partition in self.hosted.map.load().iter() {
             out.push(DiskTask::optional(
                 partition,
                 |hosted, partition, now, _| {
-                    if let Err(error) = hosted.note_expired_segments(now, partition) {
+                    if let Err(error) = hosted.rollbacks().note_expired_segments(now, partition) {
                         let (name, error) = (partition.name(), with_causes(&error));
                         warn!(
                             "Cannot tell whether retention would delete records of {name}: {error}"
@@ -115,11 +119,11 @@ impl HostedPartitions {
 
     /// Reports a lost change that the metadata has no record of, and logs the start and the end of the wait.
     pub(super) fn review_rollback(&self, now: Mono, out: &mut Vec<Output>) {
-        let mut state = self.rollbacks.0.lock();
-        let image = self.context.image();
+        let mut state = self.own.0.lock();
+        let image = self.hosted.context.image();
         let (Some(lost), true) = (
-            self.directories.lost_change(&image),
-            self.context.static_config().identity.roles.broker,
+            self.hosted.directories.lost_change(&image),
+            self.hosted.context.static_config().identity.roles.broker,
         ) else {
             if std::mem::take(&mut *state).is_logged {
                 info!(
@@ -140,7 +144,7 @@ impl HostedPartitions {
 
     /// Notes whether retention, which waits, would delete records of a replica.
     pub(crate) fn note_expired(&self, id: ReplicaId, has_expired: bool) {
-        let mut state = self.rollbacks.0.lock();
+        let mut state = self.own.0.lock();
         if state.since.is_some() {
             state.has_expired.insert(id, has_expired);
         }
@@ -153,20 +157,20 @@ impl HostedPartitions {
         partition: &Partition,
     ) -> Result<(), StorageError> {
         let log = partition.log();
-        if !log.is_tiered() && !partition.is_retired() {
+        if !log.tiering().is_tiered() && !partition.is_retired() {
             self.note_expired(partition.id(), log.has_expired_segment(now)?);
         }
         Ok(())
     }
 
     pub(super) fn report_rollback(&self, now: Mono, problems: &mut Vec<Problem>) {
-        let state = self.rollbacks.0.lock();
-        let image = self.context.image();
-        let lost = self.directories.lost_change(&image);
+        let state = self.own.0.lock();
+        let image = self.hosted.context.image();
+        let lost = self.hosted.directories.lost_change(&image);
         let Some(lost) = lost.filter(|_| state.is_certain(now, &image)) else {
             return;
         };
-        let hosted = self.map.load();
+        let hosted = self.hosted.map.load();
         let at_risk = hosted.iter().filter(|it| state.is_at_risk(&image, it));
         let mut topics = BTreeSet::from_iter(at_risk.map(|it| Arc::clone(it.topic_shared())));
         let expired = deleted::notes(&image).filter(|it| {
@@ -205,7 +209,7 @@ impl State {
         let (config, log) = (partition.config(), partition.log());
         let expires = config.cleanup.delete
             && (config.retention_ms >= 0 || config.retention_bytes >= 0)
-            && (partition.is_led() || !log.is_tiered())
+            && (partition.is_led() || !log.tiering().is_tiered())
             && self.has_expired.get(&partition.id()) != Some(&false);
         let is_abandoned =
             partition.holds_remote_start() && is_tiering_abandoned(image, partition.topic());

@@ -27,14 +27,14 @@ use parking_lot::Mutex;
 pub(super) use repairs::without;
 pub(crate) use repairs::{Fetchings, RepairId};
 
-use super::{Alarm, HostedPartitions, Output, Partition};
+use super::{Alarm, Component, Output, Partition};
 
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval at which files with truncated records are counted again, since the operator may delete them.
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
-pub(super) struct Scrubber {
+pub(crate) struct Scrubber {
     /// Never locked during I/O.
     state: Mutex<State>,
     pub(super) next_round: Alarm,
@@ -73,26 +73,27 @@ impl Scrubber {
     }
 }
 
-impl HostedPartitions {
+impl Component<'_, Scrubber> {
     /// Starts the rounds, and has the next one look at newly hosted partitions.
     pub(super) fn start_scrub(&self, now: Mono, out: &mut Vec<Output>) {
-        self.scrubber.state.lock().suspicions = None;
-        self.scrubber.next_round.set(now + ROUND_INTERVAL, out);
-        self.pauses.begin(now);
+        self.own.state.lock().suspicions = None;
+        self.own.next_round.set(now + ROUND_INTERVAL, out);
+        self.hosted.pauses.begin(now);
     }
 
     pub(super) fn scrub_round(&self, now: Now, out: &mut Vec<Output>) {
-        let mut state = self.scrubber.state.lock();
+        let mut state = self.own.state.lock();
         let is_review = now.mono >= state.next_review;
         if is_review {
             state.next_review = now.mono + ROUND_INTERVAL;
             let suspicions = Some(ottla_storage::suspicions());
             if std::mem::replace(&mut state.suspicions, suspicions) != suspicions {
                 for partition in self
+                    .hosted
                     .map
                     .load()
                     .iter()
-                    .filter(|it| it.log().suspect_segment().is_some())
+                    .filter(|it| it.log().repair().suspect_segment().is_some())
                 {
                     state
                         .scans
@@ -108,8 +109,11 @@ impl HostedPartitions {
             let State {
                 set_aside, scans, ..
             } = &mut *state;
-            set_aside.retain(|id, _| self.in_service(*id).is_some());
-            for partition in set_aside.keys().filter_map(|id| self.in_service(*id)) {
+            set_aside.retain(|id, _| self.hosted.in_service(*id).is_some());
+            for partition in set_aside
+                .keys()
+                .filter_map(|id| self.hosted.in_service(*id))
+            {
                 scans
                     .entry(partition.directory())
                     .or_default()
@@ -117,8 +121,8 @@ impl HostedPartitions {
                     .insert(partition.id());
             }
         }
-        self.scrubber.next_round.set(state.next_review, out);
-        for directory in self.directories.online() {
+        self.own.next_round.set(state.next_review, out);
+        for directory in self.hosted.directories.online() {
             self.order_scan(
                 now,
                 directory,
@@ -129,15 +133,15 @@ impl HostedPartitions {
         drop(state);
         if is_review {
             self.review_repairs(now.mono, out);
-            self.review_losses(now, out);
-            self.review_rollback(now.mono, out);
-            self.review_cleaned_offsets(now.mono, out);
+            self.hosted.losses().review_losses(now, out);
+            self.hosted.rollbacks().review_rollback(now.mono, out);
+            self.hosted.cleaning().review_cleaned_offsets(now.mono, out);
         }
     }
 
     /// Orders a check of a replica's suspect segments, and a count of its files with truncated records.
     pub(super) fn scrub_soon(&self, partition: &Partition) {
-        let mut state = self.scrubber.state.lock();
+        let mut state = self.own.state.lock();
         state
             .scans
             .entry(partition.directory())
@@ -148,15 +152,15 @@ impl HostedPartitions {
 
     /// Starts the check of the segments that a read has made suspect, without waiting for the next round.
     pub(crate) fn check_suspects(&self, now: Mono, partition: &Partition, out: &mut Vec<Output>) {
-        if partition.log().suspect_segment().is_some() {
+        if partition.log().repair().suspect_segment().is_some() {
             self.scrub_soon(partition);
-            self.scrubber.next_round.set(now, out);
+            self.own.next_round.set(now, out);
         }
     }
 
     /// The gaps that a leader's readers pass already, while their loss is about to be recorded. A link must not take them for compaction.
     fn unrecorded_gaps(&self, now: Now) -> Vec<OpenLoss> {
-        let state = self.scrubber.state.lock();
+        let state = self.own.state.lock();
         let bridged = state
             .repairs
             .iter()
@@ -165,11 +169,16 @@ impl HostedPartitions {
         drop(state);
         let mut gaps = Vec::new();
         for (id, ranges) in bridged {
-            let Some(partition) = self.in_service(id).filter(|it| it.is_led()) else {
+            let Some(partition) = self.hosted.in_service(id).filter(|it| it.is_led()) else {
                 continue;
             };
-            let mut known =
-                Vec::from_iter(self.recorded_holes(&partition).iter().map(Loss::offsets));
+            let mut known = Vec::from_iter(
+                self.hosted
+                    .losses()
+                    .recorded_holes(&partition)
+                    .iter()
+                    .map(Loss::offsets),
+            );
             known.push(Offset(0)..partition.log().log_start_offset());
             gaps.extend(
                 without(&ranges, &known)
@@ -194,10 +203,10 @@ impl HostedPartitions {
     pub(crate) fn scrub_report(&self, now: Now) -> ScrubReport {
         let mut report = ScrubReport::default();
         report.losses = self.unrecorded_gaps(now);
-        report.losses.extend(self.open_losses());
-        let state = self.scrubber.state.lock();
-        report.is_enabled = self.context.config().scrub_interval().is_some();
-        let ends = self.directories.online().map(|it| {
+        report.losses.extend(self.hosted.losses().open_losses());
+        let state = self.own.state.lock();
+        report.is_enabled = self.hosted.context.config().scrub_interval().is_some();
+        let ends = self.hosted.directories.online().map(|it| {
             let finished = state.scans.get(&it.id()).and_then(|it| it.finished);
             finished.or_else(|| it.scrub_state().finished)
         });
@@ -210,8 +219,11 @@ impl HostedPartitions {
             state.repaired_segments,
             state.repaired_bytes,
         );
-        let topic_of =
-            |id: &ReplicaId| self.in_service(*id).map(|it| Arc::clone(it.topic_shared()));
+        let topic_of = |id: &ReplicaId| {
+            self.hosted
+                .in_service(*id)
+                .map(|it| Arc::clone(it.topic_shared()))
+        };
         for ((id, _), repair) in &state.repairs {
             let Some(topic) = topic_of(id) else { continue };
             // A hole that readers pass is reported as a loss alone.

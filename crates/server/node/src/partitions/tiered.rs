@@ -73,7 +73,7 @@ impl HostedPartitions {
         if tiering == Tiering::Unset && self.context.serves_tiering() {
             partition.share_remote_start();
         }
-        partition.log().is_tiered()
+        partition.log().tiering().is_tiered()
     }
 
     /// Adds to `changes` the partitions of the topics whose tiering was turned on or off, and logs the replicas

@@ -36,7 +36,7 @@ impl HostedPartitions {
         let mut partitions = Partitions::clone(&self.map.load());
         let mut retired = BTreeSet::new();
         for topic in &changes.removed {
-            self.cancel_creations(topic.id, out);
+            self.pending_creations().cancel_creations(topic.id, out);
             for partition in partitions.remove(topic.id) {
                 retired.extend(self.retire(partition, out));
             }
@@ -67,16 +67,16 @@ impl HostedPartitions {
         }
         out.extend(retired.into_iter().map(Output::RemovePartitions));
         self.directories.confirm_added_at_start();
-        self.create(image, &missing, false);
+        self.pending_creations().create(image, &missing, false);
         partitions
     }
 
     /// Stops serving a partition whose topic or replica was removed. Returns the id of its log directory.
     fn retire(&self, partition: Arc<Partition>, out: &mut Vec<Output>) -> Option<Uuid> {
-        self.cancel_move_of(&partition, out);
+        self.moves().cancel_move_of(&partition, out);
         partition.retire(out);
         self.observer.removed(&partition, out);
-        self.note_followed(&partition, out);
+        self.fetcher_routes().note_followed(&partition, out);
         self.directories.retire(partition)
     }
 
@@ -108,7 +108,8 @@ impl HostedPartitions {
         partition: &Arc<Partition>,
         out: &mut Vec<Output>,
     ) {
-        self.follow_membership(image, record, partition, out);
+        self.log_reports()
+            .follow_membership(image, record, partition, out);
         let mut assignment = self.assignment(image, record);
         if self.is_refused(image, partition.topic()) {
             assignment.leader = BrokerId::NONE;
@@ -116,7 +117,8 @@ impl HostedPartitions {
         if partition.follow(now, assignment, out) {
             self.role_changed(now, partition, out);
         }
-        self.update_followers(now, image, partition, out);
+        self.isr_proposals()
+            .update_followers(now, image, partition, out);
         self.watermark_moved(now, partition, out);
     }
 
@@ -143,11 +145,12 @@ impl HostedPartitions {
         changes: &TopicChanges,
         out: &mut Vec<Output>,
     ) {
-        self.start_watch(now.mono, image, out);
+        self.watch().start_watch(now.mono, image, out);
         let hosted = self.map.load();
         let update = |partition: &Arc<Partition>| {
             if partition.has_followers() {
-                self.update_followers(now, image, partition, out);
+                self.isr_proposals()
+                    .update_followers(now, image, partition, out);
                 self.watermark_moved(now, partition, out);
             }
         };

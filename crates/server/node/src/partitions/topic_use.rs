@@ -27,7 +27,7 @@ use ottla_types::{
 };
 use parking_lot::Mutex;
 
-use super::{HostedPartitions, counters::TopicCounters};
+use super::{Component, counters::TopicCounters};
 use crate::context::has_metadata;
 
 /// After a longer stop, the clients may have had no chance to use a topic, or the directory may be an old copy.
@@ -36,7 +36,7 @@ const MAX_DOWNTIME_MS: i64 = 3_600_000;
 const STORE_STEP_MS: i64 = 600_000;
 
 #[derive(Debug, Default)]
-pub(super) struct TopicUses(Mutex<State>);
+pub(crate) struct TopicUses(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
@@ -97,7 +97,7 @@ fn is_of_service(image: &Image, topic: &str) -> bool {
         || is_on("errors.deadletterqueue.group.enable")
 }
 
-impl HostedPartitions {
+impl Component<'_, TopicUses> {
     /// Starts and ends the records of topics, before `image` replaces `old`.
     pub(crate) fn follow_use(
         &self,
@@ -106,17 +106,18 @@ impl HostedPartitions {
         image: &Image,
         changes: &TopicChanges,
     ) {
-        let own = self.context.node_id();
+        let own = self.hosted.context.node_id();
         let registration = old.cluster().broker(own);
-        let is_running = registration.is_some_and(|it| it.epoch == self.context.broker_epoch());
-        let mut state = self.uses.0.lock();
+        let is_running =
+            registration.is_some_and(|it| it.epoch == self.hosted.context.broker_epoch());
+        let mut state = self.own.0.lock();
         if is_running {
             state.stored.clear();
         } else if !has_metadata(old)
-            && let Some(file) = self.directories.take_stored_use()
+            && let Some(file) = self.hosted.directories.take_stored_use()
         {
             state.stopped_in = file.stopped_in;
-            state.stored = resumed(file, self.directories.previous_epoch(), now);
+            state.stored = resumed(file, self.hosted.directories.previous_epoch(), now);
         }
         let last_run = image.cluster().previous_epoch(own);
         if state
@@ -163,7 +164,7 @@ impl HostedPartitions {
             let stored = known
                 .filter(|it| it.placement == fresh.placement)
                 .unwrap_or(fresh);
-            let counters = self.counters.of_topic(topic.id);
+            let counters = self.hosted.counters.of_topic(topic.id);
             counters.raise_times(stored.times);
             state.topics.insert(topic.id, Record { stored, counters });
         }
@@ -172,25 +173,26 @@ impl HostedPartitions {
     /// Writes the records if `directory` is the one that holds them, and a time has advanced by [`STORE_STEP_MS`]. A failure is logged.
     pub(crate) fn store_use(&self, now: WallMs, directory: Uuid) {
         if self
+            .hosted
             .directories
             .directory_of_use()
             .is_some_and(|it| it.id() == directory)
         {
-            let mut state = self.uses.0.lock();
+            let mut state = self.own.0.lock();
             if state.topics.values().any(Record::is_due) {
                 let file = state.file(now, None);
                 drop(state);
-                self.directories.store_use(&file);
+                self.hosted.directories.store_use(&file);
             }
         }
     }
 
     /// Writes the records after the last client has gone. A failure is logged.
     pub(crate) fn store_last_use(&self, now: WallMs) {
-        let epoch = Some(self.context.broker_epoch()).filter(|it| *it != BrokerEpoch::NONE);
-        let file = self.uses.0.lock().file(now, epoch);
+        let epoch = Some(self.hosted.context.broker_epoch()).filter(|it| *it != BrokerEpoch::NONE);
+        let file = self.own.0.lock().file(now, epoch);
         if !file.topics.is_empty() {
-            self.directories.store_use(&file);
+            self.hosted.directories.store_use(&file);
         }
     }
 
@@ -201,7 +203,7 @@ impl HostedPartitions {
         image: &Image,
         topic: &Topic,
     ) -> Option<use_report::TopicUse> {
-        let known = self.uses.0.lock().topics.get(&topic.id)?.current();
+        let known = self.own.0.lock().topics.get(&topic.id)?.current();
         let age = |time: WallMs| -> u64 { now.0.saturating_sub(time.0).saturate() };
         let [written_ms, read_ms] = known.times.map(|it| (it.0 > 0).then(|| age(it)));
         Some(use_report::TopicUse {

@@ -23,7 +23,7 @@ use self::{
     followers::{Fetches, FollowerWatch, Verdict},
 };
 use super::{
-    HostedPartitions,
+    Component,
     alarm::Alarm,
     directories::{Directory, DiskCondition},
     output::Output,
@@ -84,32 +84,32 @@ fn id_of(partition: &Partition) -> Id {
     (partition.topic_id(), partition.index())
 }
 
-impl HostedPartitions {
+impl Component<'_, Watch> {
     /// The fetches of followers, which the handler reports.
     pub(crate) const fn fetches(&self) -> &Fetches {
-        &self.watch.fetches
+        &self.own.fetches
     }
 
     /// Starts the rounds, unless they run or this is the only broker.
     pub(super) fn start_watch(&self, now: Mono, image: &Image, out: &mut Vec<Output>) {
-        let is_needed = self.watch.is_enabled
-            && self.context.static_config().identity.roles.broker
+        let is_needed = self.own.is_enabled
+            && self.hosted.context.static_config().identity.roles.broker
             && image.cluster().brokers().nth(1).is_some();
-        if is_needed && self.watch.next_round.due().is_none() {
-            self.watch.next_round.set(now, out);
+        if is_needed && self.own.next_round.due().is_none() {
+            self.own.next_round.set(now, out);
         }
     }
 
     /// Runs one round.
     pub(super) fn watch_round(&self, now: Now, out: &mut Vec<Output>) {
-        let (hosted, image) = (self.map.load_full(), self.context.image());
-        let mut state = self.watch.state.lock();
+        let (hosted, image) = (self.hosted.map.load_full(), self.hosted.context.image());
+        let mut state = self.own.state.lock();
         state.clock.advance(now.mono);
         let State {
             clock, followers, ..
         } = &mut *state;
-        followers.begin_round(clock, &self.watch.fetches);
-        followers.controller = Some(self.context.active_controller());
+        followers.begin_round(clock, &self.own.fetches);
+        followers.controller = Some(self.hosted.context.active_controller());
         let even_if_idle = followers.is_unreached(clock);
         let waiting = hosted
             .iter()
@@ -125,8 +125,12 @@ impl HostedPartitions {
         }
         for partition in hosted.iter() {
             // The last step of a move holds the log while it waits for another disk.
-            let is_appending =
-                partition.is_appending() && self.reported_destination(partition).is_none();
+            let is_appending = partition.is_appending()
+                && self
+                    .hosted
+                    .moves()
+                    .reported_destination(partition)
+                    .is_none();
             let is_syncing = partition.is_syncing();
             if is_appending || is_syncing {
                 let sample = samples.entry(partition.directory()).or_default();
@@ -136,10 +140,10 @@ impl HostedPartitions {
                 sample.appends.extend(append);
             }
         }
-        self.watch
+        self.own
             .next_round
             .set(state.clock.next_deadline(None), out);
-        for directory in self.directories.online() {
+        for directory in self.hosted.directories.online() {
             let sample = samples.remove(&directory.id()).unwrap_or_default();
             self.watch_disk(now.mono, &mut state, directory, &sample, out);
         }
@@ -154,14 +158,19 @@ impl HostedPartitions {
         sample: &DiskSample<'_>,
         out: &mut Vec<Output>,
     ) {
-        let lag_ms = self.context.static_config().replication.lag_time_max_ms;
+        let lag_ms = self
+            .hosted
+            .context
+            .static_config()
+            .replication
+            .lag_time_max_ms;
         let watch = state.disks.entry(directory.id()).or_default();
         let stuck_after = Duration::from_millis(lag_ms.saturate());
         let after = watch.round(&state.clock, directory.ended_syncs(), sample, stuck_after);
         let before = directory.set_condition(after);
         if after != before {
             log_condition(directory, (before, after), watch.quarantine());
-            self.review_replicas_in(now, directory, out);
+            self.hosted.review_replicas_in(now, directory, out);
         }
     }
 
@@ -172,8 +181,8 @@ impl HostedPartitions {
         waiting: &[(&Arc<Partition>, WaitingWrites)],
         out: &mut Vec<Output>,
     ) {
-        let image = self.context.image();
-        let consents = |id| self.watch.removes_followers && consent(&image, id).may_be_removed();
+        let image = self.hosted.context.image();
+        let consents = |id| self.own.removes_followers && consent(&image, id).may_be_removed();
         let State {
             clock, followers, ..
         } = state;
@@ -194,14 +203,16 @@ impl HostedPartitions {
                         removed.entry(id).or_default().add(partition.name());
                     }
                     if let Some(proposal) = proposal {
-                        self.queue_proposal(partition, proposal);
+                        self.hosted
+                            .isr_proposals()
+                            .queue_proposal(partition, proposal);
                     }
-                    self.watermark_moved(now, partition, out);
+                    self.hosted.watermark_moved(now, partition, out);
                 }
             }
         }
         followers.end_round(clock);
-        self.send_proposals(out);
+        self.hosted.isr_proposals().send_proposals(out);
         for (id, names) in removed {
             log_removal(id, &names, followers.quarantine_if_removed(clock, id));
         }
@@ -216,7 +227,7 @@ impl HostedPartitions {
         partitions: &[&Arc<Partition>],
         out: &mut Vec<Output>,
     ) {
-        let mut isolated = self.watch.isolated.lock();
+        let mut isolated = self.own.isolated.lock();
         if isolated.is_empty() && !partitions.is_empty() {
             isolations.failed(now);
             let names: Summary = partitions.iter().map(|it| it.name()).collect();
@@ -239,14 +250,14 @@ impl HostedPartitions {
         );
         drop(isolated);
         if !changed.is_empty() {
-            self.assignments.review(changed);
-            self.send_assignments(now, out);
+            self.hosted.assignments.review(changed);
+            self.hosted.assignments().send_assignments(now, out);
         }
     }
 
     /// Whether the log directory of a partition hangs.
     pub(crate) fn is_disk_hanging(&self, partition: &Partition) -> bool {
-        let directory = self.directories.by_id(partition.directory());
+        let directory = self.hosted.directories.by_id(partition.directory());
         directory.is_some_and(|it| it.condition().hangs())
     }
 }

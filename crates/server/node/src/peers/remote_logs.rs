@@ -392,7 +392,7 @@ fn on_event(
 /// Adds the replicas that have become tiered, and wakes those whose role or settings have changed.
 fn review(turn: &mut Turn<'_>, services: &mut Services, replicas: &mut Replicas, is_first: bool) {
     let hosted = turn.node.partitions().map();
-    for partition in hosted.iter().filter(|it| it.log().is_tiered()) {
+    for partition in hosted.iter().filter(|it| it.log().tiering().is_tiered()) {
         let replica = replicas.all.entry(partition.id());
         let replica = replica.or_insert_with(|| Replica::new(turn.now.mono, partition, !is_first));
         replica.attach(turn.now.mono, partition);

@@ -172,7 +172,7 @@ impl FetcherGroup {
         mut changed: Vec<Arc<Partition>>,
         out: &mut Vec<Output>,
     ) {
-        let configured = node.partitions().configured_fetchers();
+        let configured = node.partitions().fetcher_routes().configured_fetchers();
         if std::mem::replace(&mut self.configured, configured) != configured {
             changed.extend(self.owned.values().cloned());
         }
@@ -211,15 +211,15 @@ impl FetcherGroup {
         {
             self.unassign(id);
         }
-        let Some(route) = hosted.reroute(self.id, partition, out) else {
+        let Some(route) = hosted.fetcher_routes().reroute(self.id, partition, out) else {
             return;
         };
         // The group may still have an earlier replica of this partition.
         self.unassign(id);
         self.owned.insert(id, Arc::clone(partition));
-        self.number = hosted.fetcher_number(route);
+        self.number = hosted.fetcher_routes().fetcher_number(route);
         // An append to a disk that hangs would block the group, and all groups if they share a thread.
-        if hosted.is_disk_hanging(partition) {
+        if hosted.watch().is_disk_hanging(partition) {
             return;
         }
         if partition.waits_for_space() {
@@ -454,7 +454,10 @@ impl PeerClient for FetcherGroup {
 
     /// Appends the fetched records, so it blocks on the disk of its log directory.
     fn turn(&mut self, node: &Node, now: Now, out: &mut Vec<Output>) -> Vec<LinkOrder> {
-        let news = node.partitions().take_fetcher_news(self.id);
+        let news = node
+            .partitions()
+            .fetcher_routes()
+            .take_fetcher_news(self.id);
         self.review(node, now.mono, news.partitions, out);
         self.links.expire(now.mono);
         for fetcher in self.fetchers.values_mut() {

@@ -57,7 +57,7 @@ impl Node {
         }
         if changed.iter().any(|it| self.is_own_config(it)) {
             // The number of fetchers may have changed.
-            self.partitions().wake_all_fetchers(out);
+            self.partitions().fetcher_routes().wake_all_fetchers(out);
             // Groups inherit the keys that they do not override.
             for (group, _) in image.configs().resources(ConfigKind::GROUP) {
                 self.apply_group_config(image, group, out);

@@ -49,7 +49,9 @@ impl Node {
     /// The log directories with partitions of `topics` that are not hosted yet.
     #[must_use]
     pub fn directories_creating(&self, topics: &[TopicId]) -> BTreeSet<Uuid> {
-        self.partitions().directories_creating(topics)
+        self.partitions()
+            .pending_creations()
+            .directories_creating(topics)
     }
 
     /// The number of replicas that a log directory has yet to keep or to rename. New logs of the same names wait for them.

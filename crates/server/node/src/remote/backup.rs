@@ -35,7 +35,7 @@ impl RemoteLogs {
         let (log, mut page) = (partition.log(), UploadPage::default());
         let start = question.offsets.start.max(log.log_start_offset());
         let end = question.offsets.end.min(log.log_end_offset());
-        if start >= end || !self.context.serves_tiering() || !log.is_tiered() {
+        if start >= end || !self.context.serves_tiering() || !log.tiering().is_tiered() {
             return Ok(page);
         }
         let (spans, uploaded) = self.spans_of(partition, start..end, *room)?;
@@ -78,7 +78,7 @@ impl RemoteLogs {
         limit: usize,
     ) -> Result<(Vec<Span>, Offset), ErrorCode> {
         let log = partition.log();
-        let (history, local_start) = (history_of(&log), log.local_start_offset());
+        let (history, local_start) = (history_of(&log), log.tiering().local_start_offset());
         let catalogue = self.catalogue.read();
         let Some(remote) = catalogue.loaded_log(partition.id())? else {
             return Ok((Vec::new(), local_start));

@@ -24,7 +24,7 @@ impl RemoteLogs {
         waiter: RequestToken,
     ) -> Result<Poll<FoundOffset>, ErrorCode> {
         let local = partition.list_offset(query, bound, leader_epoch)?;
-        if !partition.log().is_tiered() {
+        if !partition.log().tiering().is_tiered() {
             return Ok(Poll::Ready(local));
         }
         let (purpose, timestamp) = match query {
@@ -81,7 +81,7 @@ impl RemoteLogs {
     ) -> Result<FoundOffset, ErrorCode> {
         let visible_end = partition.visible_end(bound);
         let log = partition.log();
-        let (history, local_start) = (history_of(&log), log.local_start_offset());
+        let (history, local_start) = (history_of(&log), log.tiering().local_start_offset());
         let catalogue = self.catalogue.read();
         let remote = catalogue.loaded_log(partition.id())?;
         let offset = match (query, remote.filter(|it| it.finished_bytes() > 0)) {
@@ -109,7 +109,7 @@ impl RemoteLogs {
     /// The spans from the log start to the local start, or a retriable error if they have a gap.
     pub(crate) fn remote_part(&self, partition: &Partition) -> Result<Vec<Span>, ErrorCode> {
         let log = partition.log();
-        let (start, local_start) = (log.log_start_offset(), log.local_start_offset());
+        let (start, local_start) = (log.log_start_offset(), log.tiering().local_start_offset());
         if start >= local_start {
             return Ok(Vec::new());
         }
@@ -150,7 +150,7 @@ impl RemoteLogs {
                 State::Done(StoreOutcome::Found(Some(found)))
                     if found.offset >= log.log_start_offset()
                         && (purpose == Purpose::Search
-                            || log.local_start_offset() <= entry.examined_to) =>
+                            || log.tiering().local_start_offset() <= entry.examined_to) =>
                 {
                     return Ok(Poll::Ready(Some(FoundOffset {
                         offset: found.offset,
@@ -159,7 +159,7 @@ impl RemoteLogs {
                     })));
                 }
                 State::Done(StoreOutcome::Found(None))
-                    if log.local_start_offset() <= entry.examined_to =>
+                    if log.tiering().local_start_offset() <= entry.examined_to =>
                 {
                     return Ok(Poll::Ready(None));
                 }

@@ -90,7 +90,7 @@ impl RemoteLogs {
                     ..RemoteRecords::default()
                 }));
             }
-            if read.offset >= partition.log().local_start_offset() {
+            if read.offset >= partition.log().tiering().local_start_offset() {
                 return Ok(Poll::Ready(RemoteRecords {
                     continues_at: Some(read.offset),
                     ..RemoteRecords::default()
@@ -236,7 +236,7 @@ impl RemoteLogs {
     ) -> Result<Poll<RemoteRecords>, RemoteError> {
         let key = key_of(partition, read);
         let log = partition.log();
-        let (history, local_start) = (history_of(&log), log.local_start_offset());
+        let (history, local_start) = (history_of(&log), log.tiering().local_start_offset());
         let is_committed = key.purpose == Purpose::Committed;
         let count = if is_committed { depth } else { 1 + FOLLOWING };
         let spans: Vec<_> = match self
@@ -319,7 +319,7 @@ fn aborted_in(
         .collect();
     if !fetched.is_aborted_complete {
         aborted.extend(partition.local_aborts(read.offset, fetched.next_offset)?);
-        if partition.log().local_start_offset() > examined_to {
+        if partition.log().tiering().local_start_offset() > examined_to {
             return Ok(None);
         }
         aborted.sort_unstable_by_key(|it| it.first_offset);

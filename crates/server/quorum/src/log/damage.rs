@@ -170,7 +170,9 @@ impl MetadataLog {
                 .metadata(path)
                 .is_err_and(|it| it.kind() == ErrorKind::NotFound)
         };
-        if self.log.changed_files(false)?.is_none() && !snapshot.is_some_and(|it| is_gone(&it)) {
+        if self.log.repair().changed_files(false)?.is_none()
+            && !snapshot.is_some_and(|it| is_gone(&it))
+        {
             return Ok(());
         }
         // Without `meta.properties`, the disk itself is gone, and the repair must fail.

@@ -177,7 +177,7 @@ impl MetadataLog {
             }
         }
         self.log.delete_pending(now)?;
-        if self.log.has_set_aside()
+        if self.log.repair().has_set_aside()
             && let Err(error) = self.remove_old_diverged(now.wall)
         {
             warn!(target: LOGGER, "Cannot remove old .diverged files from {}: {error}", self.directory.display());

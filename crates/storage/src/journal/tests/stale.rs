@@ -61,7 +61,10 @@ fn a_journal_that_is_newer_than_its_segment_continues_it_after_a_gap() {
         start.in_mode(crate::OpenMode::Sole(replica, crate::Evidence::default())),
     )
     .unwrap();
-    log.bridge_all().unwrap();
+    log.repair().bridge_all().unwrap();
     assert_eq!(values(&log), ["a", "c"]);
-    assert_eq!(log.damaged_segments()[0].holes, [Offset(1)..Offset(2)]);
+    assert_eq!(
+        log.repair().damaged_segments()[0].holes,
+        [Offset(1)..Offset(2)]
+    );
 }

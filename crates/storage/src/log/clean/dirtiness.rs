@@ -73,11 +73,11 @@ impl Log {
         let stable = self.last_stable_offset(high_watermark);
         let config = self.config();
         let is_unfinished = |end: &Offset| {
-            (self.local_start_offset().0..self.view().active().base()).contains(&end.0)
+            (self.tiering().local_start_offset().0..self.view().active().base()).contains(&end.0)
         };
         let checkpoint = checkpoint.or_else(|| self.own_cleaner_checkpoint().filter(is_unfinished));
         self.consistently(|view| {
-            let start = self.local_start_offset();
+            let start = self.tiering().local_start_offset();
             let kept = checkpoint.unwrap_or(start);
             let was_reset = kept < start || kept > view.end;
             let first_dirty = if was_reset { start } else { kept };

@@ -17,7 +17,7 @@ use super::{
 use crate::{
     fs::Reason,
     log::{
-        Log, Segment,
+        Cleaning, Log, Segment,
         read::consumer::is_empty_batch,
         scan::{Scan, ScanError, ScannedBatch},
     },
@@ -26,28 +26,27 @@ use crate::{
 /// The bytes after which a call begins no further segment, so that a large log does not hold up compaction.
 const STEP_BYTES: u64 = 64 << 20;
 
-#[doc(hidden)]
-impl Log {
+impl Cleaning<'_> {
     /// Whether [`Self::heal`] has work to do. Reads no file.
     pub fn needs_healing(&self, high_watermark: Offset) -> bool {
-        !self.unhealed(high_watermark).is_empty()
+        !self.log.unhealed(high_watermark).is_empty()
     }
 
     /// Removes the empty batches of closed segments, except those that hold the state of a producer. Returns their number.
-    /// A large log needs several calls. Must not overlap with [`Self::clean`].
+    /// A large log needs several calls. Must not overlap with [`Log::clean`].
     ///
     /// # Errors
-    /// The errors of [`Self::clean`].
+    /// The errors of [`Log::clean`].
     pub fn heal(
         &self,
         now: Now,
         high_watermark: Offset,
         throttle: &mut Throttle<'_>,
     ) -> Result<u64, CleanError> {
-        let cuts = self.published.truncation_count();
-        let segments = self.unhealed(high_watermark);
-        self.flush_closed_segments()?;
-        let last_batches = LastBatches::of(&self.producers.lock());
+        let cuts = self.log.published.truncation_count();
+        let segments = self.log.unhealed(high_watermark);
+        self.log.flush_closed_segments()?;
+        let last_batches = LastBatches::of(&self.log.producers.lock());
         let is_surplus = |header: &AnyHeader| {
             is_empty_batch(header)
                 && matches!(header, AnyHeader::V2(it) if !last_batches.contains(it))
@@ -59,7 +58,7 @@ impl Log {
             }
             read += segment.size();
             let mut surplus = 0;
-            self.for_each_batch(&segment, throttle, |_, found| {
+            self.log.for_each_batch(&segment, throttle, |_, found| {
                 surplus += u64::from(is_surplus(&found.header));
                 Ok(0)
             })?;
@@ -67,31 +66,33 @@ impl Log {
                 segment.marks.set_unhealed(0);
                 continue;
             }
-            if !self.is_intact(&segment, throttle)? {
+            if !self.log.is_intact(&segment, throttle)? {
                 return Err(CleanError::Interrupted);
             }
             let old = std::slice::from_ref(&segment);
-            let new = self.copy_without(now, &segment, is_surplus, throttle);
-            let new = new.inspect_err(|_| self.remove_cleaned(old))?;
+            let new = self.log.copy_without(now, &segment, is_surplus, throttle);
+            let new = new.inspect_err(|_| self.log.remove_cleaned(old))?;
             new.segment.marks.note_cleaned();
-            self.swap(now, old, new, cuts, Reason::Compaction)?;
+            self.log.swap(now, old, new, cuts, Reason::Compaction)?;
             removed += surplus;
         }
-        self.store_marks()?;
+        self.log.store_marks()?;
         Ok(removed)
     }
+}
 
+impl Log {
     /// The closed segments that may have surplus empty batches. A segment waits until a stable batch follows it, since its
     /// last batch takes consumers to the end of the log until then.
     fn unhealed(&self, high_watermark: Offset) -> Vec<Arc<Segment>> {
         // An uploaded segment must stay equal to its local copy.
-        if self.is_tiered() {
+        if self.tiering().is_tiered() {
             return Vec::new();
         }
         let (view, stable) = (self.view(), self.last_stable_offset(high_watermark));
         let closed = view.segments.iter().zip(view.segments.iter().skip(1));
         closed
-            .skip(view.floor(self.local_start_offset()))
+            .skip(view.floor(self.tiering().local_start_offset()))
             .filter(|(it, next)| !it.marks.is_healed_from(0) && next.base() < stable.0)
             .map(|(it, _)| Arc::clone(it))
             .collect()

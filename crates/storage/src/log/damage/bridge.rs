@@ -13,7 +13,7 @@ use super::{DamagedSegment, GAP_ACCEPTED, Health, Hole, tolerant::TolerantFile};
 use crate::{
     file_names::Kind,
     log::{
-        Log, Segment, StorageError, append::scan_failed, index::TxnEntry, segment::SegmentParts,
+        Repair, Segment, StorageError, append::scan_failed, index::TxnEntry, segment::SegmentParts,
         segment_list::Mark,
     },
 };
@@ -89,14 +89,13 @@ impl DamagedSegment {
     }
 }
 
-#[doc(hidden)]
-impl Log {
+impl Repair<'_> {
     /// Lets readers pass all holes without bytes. For a log that has no other copy.
     ///
     /// # Errors
     /// When the log cannot be read.
     pub fn bridge_all(&self) -> Result<(), StorageError> {
-        let view = self.view();
+        let view = self.log.view();
         let mut short = view
             .segments
             .iter()
@@ -106,8 +105,9 @@ impl Log {
             return Ok(());
         }
         for segment in short {
-            self.begin_check(Offset(segment.base()), true)?
-                .step(self, u64::MAX);
+            self.log
+                .begin_check(Offset(segment.base()), true)?
+                .step(self.log, u64::MAX);
             // The broker learns of the holes by its own check.
             segment.health.order_check();
         }
@@ -124,7 +124,7 @@ impl Log {
         damaged: &DamagedSegment,
         lost: &[Range<Offset>],
     ) -> Result<(), StorageError> {
-        let (segment, start) = (&damaged.segment, self.local_start_offset());
+        let (segment, start) = (&damaged.segment, self.log.tiering().local_start_offset());
         for hole in damaged
             .findings
             .holes
@@ -143,7 +143,7 @@ impl Log {
             if walk.absence(hole).is_none() {
                 continue;
             }
-            let markers = self.markers_for(damaged, &live)?;
+            let markers = self.log.markers_for(damaged, &live)?;
             let (mut end, mut needed) = (live.start, (live.start, 0));
             for batch in any_batches(&markers.records).map_while(Result::ok) {
                 end = batch.header().last_offset().next();
@@ -158,7 +158,7 @@ impl Log {
                 sealed: true,
                 ..SegmentParts::empty(segment.created_ms())
             };
-            let (fs, dir) = (Arc::clone(&self.fs), Arc::clone(&self.dir));
+            let (fs, dir) = (Arc::clone(&self.log.fs), Arc::clone(&self.log.dir));
             let stand_in = Segment::new(fs, dir, hole.offsets.start.0, parts);
             let file = TolerantFile::in_memory(markers.records);
             stand_in.pin_as(vec![(Kind::Log, Arc::new(file))]);

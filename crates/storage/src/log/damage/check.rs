@@ -19,8 +19,8 @@ use crate::{
     fault::Fault,
     file_names::Kind,
     log::{
-        Log, Segment, StorageError, clean::Throttle, epochs::EpochRun, scan::FULL_SCAN_BYTES,
-        segment::LargestTimestamp, segment_list::Mark,
+        Log, Repair, Segment, StorageError, clean::Throttle, epochs::EpochRun,
+        scan::FULL_SCAN_BYTES, segment::LargestTimestamp, segment_list::Mark,
     },
 };
 
@@ -73,7 +73,7 @@ impl SegmentCheck {
                     self.unseen -= offsets.end.0 - offsets.start.0;
                     let gap = std::mem::replace(&mut self.expected, offsets.end)..offsets.start;
                     if matches!(batch, AnyBatch::V2(_))
-                        && gap.start.max(log.local_start_offset()) < gap.end
+                        && gap.start.max(log.tiering().local_start_offset()) < gap.end
                         && self.gaps.len() <= MOST_DOUBTED_GAPS
                     {
                         self.gaps.push(gap);
@@ -156,7 +156,7 @@ impl SegmentCheck {
         let is_wrong = self.positions.is_wrong(gap.end) || self.aborts.is_wrong();
         findings.has_bad_index |= is_wrong && self.walk.bytes.end > 0;
         findings.is_unreadable = self.walk.file.has_failed();
-        if !log.is_replicated() {
+        if !log.repair().is_replicated() {
             findings.drop_doubts();
         }
         let (health, _view) = (&self.segment.health, log.published.lock());
@@ -174,14 +174,13 @@ impl SegmentCheck {
     }
 }
 
-#[doc(hidden)]
-impl Log {
+impl Repair<'_> {
     /// Begins to check the segment with this offset, or else the first one. Its reads bypass the page cache.
     ///
     /// # Errors
     /// When a file cannot be opened, or has an unknown version.
     pub fn check_segment(&self, offset: Offset) -> Result<SegmentCheck, StorageError> {
-        self.begin_check(offset, false)
+        self.log.begin_check(offset, false)
     }
 
     /// Checks a whole segment through the page cache, before its upload.
@@ -189,9 +188,9 @@ impl Log {
     /// # Errors
     /// When the segment is damaged, and the errors of [`Self::check_segment`].
     pub fn verify_segment(&self, base: Offset) -> Result<(), StorageError> {
-        let check = self.begin_check(base, true)?;
+        let check = self.log.begin_check(base, true)?;
         let segment = Arc::clone(&check.segment);
-        if !check.passes(self, &mut |_| true) {
+        if !check.passes(self.log, &mut |_| true) {
             let cause = io::Error::new(
                 io::ErrorKind::InvalidData,
                 "it is damaged, and waits for its repair",
@@ -206,9 +205,10 @@ impl Log {
     /// # Errors
     /// The errors of [`Self::check_segment`].
     pub fn has_holes(&self, base: Offset) -> Result<bool, StorageError> {
-        let check = self.begin_check(base, true)?;
+        let check = self.log.begin_check(base, true)?;
         let segment = Arc::clone(&check.segment);
-        Ok(!check.passes(self, &mut |_| true) && segment.health.next_hole(Offset::NONE).is_some())
+        Ok(!check.passes(self.log, &mut |_| true)
+            && segment.health.next_hole(Offset::NONE).is_some())
     }
 
     /// Takes the leader epochs of a segment from its batches, which another replica has confirmed. Returns false if they
@@ -220,11 +220,11 @@ impl Log {
         let (mut check, mut runs) = (self.check_segment(base)?, Vec::<EpochRun>::new());
         while let Some(item) = check.walk.next() {
             if let Item::Batch(_, AnyBatch::V2(batch)) = item
-                && batch.last_offset() >= self.log_start_offset()
+                && batch.last_offset() >= self.log.log_start_offset()
             {
                 let (epoch, first) = (
                     batch.partition_leader_epoch(),
-                    batch.base_offset().max(self.log_start_offset()),
+                    batch.base_offset().max(self.log.log_start_offset()),
                 );
                 match runs.last_mut().filter(|it| it.epoch == epoch) {
                     Some(run) => run.last = batch.last_offset(),
@@ -236,21 +236,23 @@ impl Log {
                 }
             }
         }
-        let mut flushing = self.flushing.lock();
-        self.status.check_open()?;
-        let before = self.epochs();
-        if self.published.truncation_count() == check.truncations
+        let mut flushing = self.log.flushing.lock();
+        self.log.status.check_open()?;
+        let before = self.log.epochs();
+        if self.log.published.truncation_count() == check.truncations
             && runs.is_sorted_by_key(|it| it.epoch)
         {
-            self.change_epochs(Offset(0), |epochs| {
+            self.log.change_epochs(Offset(0), |epochs| {
                 runs.iter().for_each(|run| epochs.correct(*run));
                 true
             });
-            self.write_epochs(&mut flushing)?;
+            self.log.write_epochs(&mut flushing)?;
         }
-        Ok(self.epochs() != before)
+        Ok(self.log.epochs() != before)
     }
+}
 
+impl Log {
     /// Checks what a compaction up to `end` relies on. It would make damage without a checksum permanent: a lost end of a
     /// segment, a wrong base offset, or a missing entry of a transaction index.
     pub(in crate::log) fn is_fit_for_cleaning(
@@ -262,7 +264,7 @@ impl Log {
         for segment in view
             .segments
             .iter()
-            .skip(view.floor(self.local_start_offset()))
+            .skip(view.floor(self.tiering().local_start_offset()))
         {
             let base = Offset(segment.base());
             let is_needed = base < end || !segment.aborted.lock().is_blank();

@@ -23,6 +23,7 @@ impl Log {
             self.check_whole(Offset(segment.base()))?;
         }
         Ok(self
+            .repair()
             .damaged_segments()
             .into_iter()
             .flat_map(|it| it.holes)
@@ -32,11 +33,12 @@ impl Log {
     /// Rewrites the segments whose damage concerns no record, such as that of an index.
     pub(crate) fn rewrite_harmless_damage(&self, now: Now) -> Result<(), CleanError> {
         for damaged in self
+            .repair()
             .damaged_segments()
             .iter()
             .filter(|it| it.needs_only_rewrite())
         {
-            self.patch_segment(now, damaged, &[])?;
+            self.repair().patch_segment(now, damaged, &[])?;
         }
         Ok(())
     }
@@ -64,7 +66,7 @@ impl Log {
             if self.is_fit_for_cleaning(end, throttle)? {
                 return Ok(());
             }
-            if self.damaged_segments().is_empty() {
+            if self.repair().damaged_segments().is_empty() {
                 break;
             }
         }
@@ -80,7 +82,7 @@ impl Log {
             self.check_whole(base)?;
         }
         let mut lost = Vec::new();
-        for damaged in self.damaged_segments() {
+        for damaged in self.repair().damaged_segments() {
             self.quarantine_holes(&damaged)
                 .map_err(StorageError::from)?;
             let empty = |offsets| Patch {
@@ -88,7 +90,7 @@ impl Log {
                 records: Vec::new(),
             };
             let patches: Vec<_> = damaged.holes.iter().cloned().map(empty).collect();
-            self.patch_segment(now, &damaged, &patches)?;
+            self.repair().patch_segment(now, &damaged, &patches)?;
             for hole in damaged.holes {
                 tracing::warn!(
                     "Gave up the offsets {} to {} of {}",
@@ -107,7 +109,7 @@ impl Log {
 
     /// Fails if the disk refuses a read. That may be temporary, so the segment is then checked again next time.
     fn check_whole(&self, base: Offset) -> Result<(), StorageError> {
-        let mut check = self.check_segment(base)?;
+        let mut check = self.repair().check_segment(base)?;
         check.step(self, u64::MAX);
         if check.walk.file.has_failed() {
             check.segment.health.order_check();

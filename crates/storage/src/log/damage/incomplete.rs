@@ -26,7 +26,7 @@ use crate::{
     file_names::{self, Kind, base_of},
     fs::{Access, File, FileSystem},
     log::{
-        AbortedTransaction, Evidence, Log, LogConfig, OpenState, Recovered, StorageError,
+        AbortedTransaction, Evidence, Log, LogConfig, OpenState, Recovered, Repair, StorageError,
         append::marker_of,
         open::{OpenMode, Opening},
         recovery::quarantine,
@@ -247,7 +247,104 @@ fn replace_unreadable(fs: &dyn FileSystem, dir: &Path, path: &Path) -> Result<bo
     Ok(true)
 }
 
-#[doc(hidden)]
+impl Repair<'_> {
+    /// The knowledge that the log may lack records at its end.
+    pub fn incomplete(&self) -> Option<Incomplete> {
+        self.log.incomplete.lock().as_deref().cloned()
+    }
+
+    /// Replaces that knowledge, in its file too.
+    ///
+    /// # Errors
+    /// [`StorageError`].
+    pub fn set_incomplete(&self, incomplete: Option<Incomplete>) -> Result<(), StorageError> {
+        let _flushing = self.log.flushing.lock();
+        self.log.status.check_open()?;
+        match &incomplete {
+            Some(incomplete) => incomplete.write(&*self.log.fs, &self.log.dir)?,
+            None => Incomplete::remove(&*self.log.fs, &self.log.dir)?,
+        }
+        *self.log.incomplete.lock() = incomplete.map(Box::new);
+        self.log.syncs.note_new_name();
+        Ok(())
+    }
+
+    /// The aborted transactions among the quarantined batches at `offsets`, which have no index. `None` if a marker may
+    /// be damaged.
+    ///
+    /// # Errors
+    /// When a file cannot be opened.
+    pub fn quarantined_aborts(
+        &self,
+        offsets: &Range<Offset>,
+    ) -> Result<Option<Vec<AbortedTransaction>>, StorageError> {
+        let (mut open, mut aborted) = (BTreeMap::new(), Vec::new());
+        for file in &self.log.quarantined_from(offsets.start) {
+            let mut walk = walk_quarantined(&*self.log.fs, &self.log.dir, file)?;
+            while let Some(item) = walk.next() {
+                let batch = match item {
+                    Item::Batch(_, AnyBatch::V2(it)) if it.last_offset() >= offsets.start => it,
+                    Item::Hole(_) if !open.is_empty() => return Ok(None),
+                    _ => continue,
+                };
+                let (producer_id, is_wanted) =
+                    (batch.producer_id(), batch.base_offset() < offsets.end);
+                if let Some(marker) = marker_of(&batch) {
+                    let first = open.remove(&producer_id).filter(|_| !marker.committed);
+                    aborted.extend(first.map(|first_offset| AbortedTransaction {
+                        producer_id,
+                        first_offset,
+                    }));
+                } else if is_wanted && batch.is_transactional() && batch.records_count() > 0 {
+                    open.entry(producer_id)
+                        .or_insert_with(|| batch.base_offset());
+                }
+                if !is_wanted && open.is_empty() {
+                    return Ok(Some(aborted));
+                }
+            }
+        }
+        Ok(Some(aborted))
+    }
+
+    /// Passes the quarantined batches that continue the log to `append`, until one is not appended.
+    ///
+    /// # Errors
+    /// When a file cannot be opened, and the errors of `append`.
+    pub fn salvage<E: From<StorageError>>(
+        &self,
+        mut append: impl FnMut(&[u8]) -> Result<(), E>,
+    ) -> Result<(), E> {
+        for file in self.incomplete().iter().flat_map(|it| &it.files) {
+            let mut walk =
+                walk_quarantined(&*self.log.fs, &self.log.dir, file).map_err(StorageError::from)?;
+            // The end of the previous batch. Offsets between two adjacent batches were removed by compaction.
+            let mut adjacent = None;
+            while let Some(item) = walk.next() {
+                let Item::Batch(_, batch) = item else {
+                    adjacent = None;
+                    continue;
+                };
+                let (offsets, epoch, end) = (
+                    offsets_of(&batch.header()),
+                    epoch_of(&batch.header()),
+                    self.log.log_end_offset(),
+                );
+                let continues = offsets.start == end || adjacent == Some(end);
+                adjacent = Some(offsets.end);
+                if continues && epoch >= self.log.epoch_at(end.plus(-1)) {
+                    append(batch.bytes())?;
+                }
+                let ours = self.log.epoch_at(offsets.start);
+                if self.log.log_end_offset() < offsets.end || ours.is_some() && ours != epoch {
+                    return Ok(());
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
 impl Log {
     /// Opens a broker's log, and tries again after each failure that damage explains.
     pub(in crate::log) fn open_hosted(
@@ -272,7 +369,7 @@ impl Log {
                     suspects
                         .into_iter()
                         .flatten()
-                        .for_each(|base| log.suspect(base));
+                        .for_each(|base| log.repair().suspect(base));
                     return Ok((log, recovered));
                 }
                 Err(error) => error,
@@ -320,27 +417,6 @@ impl Log {
         }
     }
 
-    /// The knowledge that the log may lack records at its end.
-    pub fn incomplete(&self) -> Option<Incomplete> {
-        self.incomplete.lock().as_deref().cloned()
-    }
-
-    /// Replaces that knowledge, in its file too.
-    ///
-    /// # Errors
-    /// [`StorageError`].
-    pub fn set_incomplete(&self, incomplete: Option<Incomplete>) -> Result<(), StorageError> {
-        let _flushing = self.flushing.lock();
-        self.status.check_open()?;
-        match &incomplete {
-            Some(incomplete) => incomplete.write(&*self.fs, &self.dir)?,
-            None => Incomplete::remove(&*self.fs, &self.dir)?,
-        }
-        *self.incomplete.lock() = incomplete.map(Box::new);
-        self.syncs.note_new_name();
-        Ok(())
-    }
-
     /// The first consecutive batches from `offset` on that recovery has quarantined. They may be the only intact copy of
     /// a damaged part of the leader's log, without which this replica cannot catch up.
     pub(super) fn read_quarantined(
@@ -379,87 +455,16 @@ impl Log {
 
     /// The quarantined files, without those that are known to end before `offset`.
     fn quarantined_from(&self, offset: Offset) -> Vec<(String, bool)> {
-        let mut files = self.incomplete().map(|it| it.files).unwrap_or_default();
+        let mut files = self
+            .repair()
+            .incomplete()
+            .map(|it| it.files)
+            .unwrap_or_default();
         // A name begins with the base offset of its segment.
         let base = |name: &str| name.split('.').next()?.parse().ok().map(Offset);
         let first = files
             .iter()
             .rposition(|(name, is_tail)| !is_tail && base(name).is_some_and(|it| it <= offset));
         files.split_off(first.filter(|_| files.is_sorted()).unwrap_or(0))
-    }
-
-    /// The aborted transactions among the quarantined batches at `offsets`, which have no index. `None` if a marker may
-    /// be damaged.
-    ///
-    /// # Errors
-    /// When a file cannot be opened.
-    pub fn quarantined_aborts(
-        &self,
-        offsets: &Range<Offset>,
-    ) -> Result<Option<Vec<AbortedTransaction>>, StorageError> {
-        let (mut open, mut aborted) = (BTreeMap::new(), Vec::new());
-        for file in &self.quarantined_from(offsets.start) {
-            let mut walk = walk_quarantined(&*self.fs, &self.dir, file)?;
-            while let Some(item) = walk.next() {
-                let batch = match item {
-                    Item::Batch(_, AnyBatch::V2(it)) if it.last_offset() >= offsets.start => it,
-                    Item::Hole(_) if !open.is_empty() => return Ok(None),
-                    _ => continue,
-                };
-                let (producer_id, is_wanted) =
-                    (batch.producer_id(), batch.base_offset() < offsets.end);
-                if let Some(marker) = marker_of(&batch) {
-                    let first = open.remove(&producer_id).filter(|_| !marker.committed);
-                    aborted.extend(first.map(|first_offset| AbortedTransaction {
-                        producer_id,
-                        first_offset,
-                    }));
-                } else if is_wanted && batch.is_transactional() && batch.records_count() > 0 {
-                    open.entry(producer_id)
-                        .or_insert_with(|| batch.base_offset());
-                }
-                if !is_wanted && open.is_empty() {
-                    return Ok(Some(aborted));
-                }
-            }
-        }
-        Ok(Some(aborted))
-    }
-
-    /// Passes the quarantined batches that continue the log to `append`, until one is not appended.
-    ///
-    /// # Errors
-    /// When a file cannot be opened, and the errors of `append`.
-    pub fn salvage<E: From<StorageError>>(
-        &self,
-        mut append: impl FnMut(&[u8]) -> Result<(), E>,
-    ) -> Result<(), E> {
-        for file in self.incomplete().iter().flat_map(|it| &it.files) {
-            let mut walk =
-                walk_quarantined(&*self.fs, &self.dir, file).map_err(StorageError::from)?;
-            // The end of the previous batch. Offsets between two adjacent batches were removed by compaction.
-            let mut adjacent = None;
-            while let Some(item) = walk.next() {
-                let Item::Batch(_, batch) = item else {
-                    adjacent = None;
-                    continue;
-                };
-                let (offsets, epoch, end) = (
-                    offsets_of(&batch.header()),
-                    epoch_of(&batch.header()),
-                    self.log_end_offset(),
-                );
-                let continues = offsets.start == end || adjacent == Some(end);
-                adjacent = Some(offsets.end);
-                if continues && epoch >= self.epoch_at(end.plus(-1)) {
-                    append(batch.bytes())?;
-                }
-                let ours = self.epoch_at(offsets.start);
-                if self.log_end_offset() < offsets.end || ours.is_some() && ours != epoch {
-                    return Ok(());
-                }
-            }
-        }
-        Ok(())
     }
 }

@@ -13,7 +13,7 @@ use super::{
     walk::{Item, Walk},
 };
 use crate::log::{
-    Log, ProducerState, Segment, StorageError,
+    Log, ProducerState, Repair, Segment, StorageError,
     append::{marker_of, scan_failed},
     index::TxnEntry,
     producers::Producers,
@@ -161,8 +161,7 @@ pub(in crate::log) fn replay_around_holes(
     Ok(aborted)
 }
 
-#[doc(hidden)]
-impl Log {
+impl Repair<'_> {
     /// The patch that turns the lost `offsets` of a segment into a gap. It has only the markers of the transactions that ended there.
     ///
     /// # Errors
@@ -172,7 +171,7 @@ impl Log {
         damaged: &DamagedSegment,
         offsets: Range<Offset>,
     ) -> Result<Patch, StorageError> {
-        let records = self.markers_for(damaged, &offsets)?.records;
+        let records = self.log.markers_for(damaged, &offsets)?.records;
         Ok(Patch { offsets, records })
     }
 
@@ -185,9 +184,11 @@ impl Log {
         damaged: &DamagedSegment,
         offsets: Range<Offset>,
     ) -> Result<Option<Offset>, StorageError> {
-        Ok(self.markers_for(damaged, &offsets)?.first_presumed)
+        Ok(self.log.markers_for(damaged, &offsets)?.first_presumed)
     }
+}
 
+impl Log {
     pub(super) fn markers_for(
         &self,
         damaged: &DamagedSegment,

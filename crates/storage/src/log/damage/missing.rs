@@ -108,7 +108,7 @@ impl Log {
         self.status.check_open()?;
         let view = self.view();
         let index = view.floor(Offset(segment.base()));
-        let first = view.floor(self.local_start_offset());
+        let first = view.floor(self.tiering().local_start_offset());
         let before = view.segments.get(first..index).unwrap_or_default();
         if before.is_empty() || flushing.snapshots.contains(segment.base()) {
             return Ok(());

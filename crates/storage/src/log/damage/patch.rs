@@ -12,7 +12,7 @@ use super::{
 use crate::{
     fault::Fault,
     file_names::Kind,
-    log::{AbortedTransaction, Log, StorageError},
+    log::{AbortedTransaction, Repair, StorageError},
 };
 
 /// All batches that a replica has for a range of offsets. Compaction may have left none.
@@ -24,23 +24,22 @@ pub struct Patch {
     pub records: Vec<u8>,
 }
 
-#[doc(hidden)]
-impl Log {
+impl Repair<'_> {
     /// Reads about `max_bytes` of checked batches for another replica. The patch begins after `offset` if this log
     /// lacks that too, and ends at `offset` if the log has nothing more.
     ///
     /// # Errors
     /// When the segment cannot be opened.
     pub fn read_intact(&self, offset: Offset, max_bytes: usize) -> Result<Patch, StorageError> {
-        self.consistently(|view| {
-            let from = offset.max(self.local_start_offset());
+        self.log.consistently(|view| {
+            let from = offset.max(self.log.tiering().local_start_offset());
             let mut patch = Patch {
                 offsets: from..from,
                 records: Vec::new(),
             };
             let index = view.floor(from);
             let Some(segment) = view.segments.get(index).filter(|_| from < view.end) else {
-                return Ok(self.read_quarantined(from, max_bytes)?);
+                return Ok(self.log.read_quarantined(from, max_bytes)?);
             };
             let end = view
                 .segments
@@ -61,7 +60,7 @@ impl Log {
                 let missing_to = match walk.next() {
                     Some(Item::Batch(_, batch)) => {
                         if batch.header().last_offset() >= from {
-                            let expected = self.epoch_at(batch.header().last_offset());
+                            let expected = self.log.epoch_at(batch.header().last_offset());
                             if epoch_of(&batch.header())
                                 .zip(expected)
                                 .is_some_and(|(a, b)| a != b)
@@ -75,7 +74,8 @@ impl Log {
                     }
                     Some(Item::Hole(hole)) => hole.offsets.end,
                     None if patch.offsets.end == end => break,
-                    None if segment.is_compacted_from(patch.offsets.end, self.config().compact)
+                    None if segment
+                        .is_compacted_from(patch.offsets.end, self.log.config().compact)
                         && segment.health.next_hole(patch.offsets.end).is_none() =>
                     {
                         patch.offsets.end = end;
@@ -110,8 +110,8 @@ impl Log {
             records: Vec::new(),
         };
         let (is_compacted, stable) = (
-            self.config().compact,
-            self.last_stable_offset(self.log_end_offset()),
+            self.log.config().compact,
+            self.log.last_stable_offset(self.log.log_end_offset()),
         );
         let (mut aborted, mut aborting) = (aborted.to_vec(), BTreeSet::new());
         let mut end = offer.offsets.end.min(wanted.end);
@@ -124,10 +124,10 @@ impl Log {
             if offsets.start >= end {
                 break;
             }
-            let lowest = self.epoch_at(offsets.start.max(start));
+            let lowest = self.log.epoch_at(offsets.start.max(start));
             // A copy of a compacted log knows an epoch only from its first remaining batch on.
             let highest = if is_compacted {
-                self.epoch_at(wanted.end)
+                self.log.epoch_at(wanted.end)
             } else {
                 lowest
             };
@@ -156,7 +156,7 @@ impl Log {
                     aborting.remove(&producer);
                 } else if aborting.contains(&producer) && offsets.end <= stable {
                     // If compaction has removed the transaction from the index, its records would look committed.
-                    let known = self.aborted_transactions(offsets.start, offsets.end)?;
+                    let known = self.log.aborted_transactions(offsets.start, offsets.end)?;
                     if known.iter().all(|it| it.producer_id != producer) {
                         continue;
                     }

@@ -16,7 +16,7 @@ use crate::{
     file_names::{self, Kind, Suffix},
     fs::{Access, Reason},
     log::{
-        AbortedTransaction, CleanError, Log, Segment,
+        AbortedTransaction, CleanError, Log, Repair, Segment,
         append::marker_of,
         clean::output::{Output, Paused},
         recovery::quarantine,
@@ -58,10 +58,9 @@ impl DamagedSegment {
     }
 }
 
-#[doc(hidden)]
-impl Log {
+impl Repair<'_> {
     /// Replaces a damaged segment by its intact batches and the accepted `patches`, which are in offset order, with new
-    /// indexes. Returns whether it is whole now. Must not overlap with [`Self::clean`].
+    /// indexes. Returns whether it is whole now. Must not overlap with [`Log::clean`].
     ///
     /// # Errors
     /// [`CleanError::Interrupted`] if the log has changed since `damaged` was taken.
@@ -90,7 +89,7 @@ impl Log {
         let has_abort = batches.any(
             |it| matches!(it, Ok(AnyBatch::V2(it)) if marker_of(&it).is_some_and(|it| !it.committed)),
         );
-        let repair = self.begin_repair_with(now, damaged, has_abort)?;
+        let repair = self.log.begin_repair_with(now, damaged, has_abort)?;
         self.finish_repair(now, repair, patches, aborted)
     }
 
@@ -103,43 +102,7 @@ impl Log {
         now: Now,
         damaged: &DamagedSegment,
     ) -> Result<SegmentRepair, CleanError> {
-        self.begin_repair_with(now, damaged, true)
-    }
-
-    fn begin_repair_with(
-        &self,
-        now: Now,
-        damaged: &DamagedSegment,
-        may_abort: bool,
-    ) -> Result<SegmentRepair, CleanError> {
-        if Arc::ptr_eq(self.view().active(), &damaged.segment) {
-            // The entry for the largest timestamp may be unreadable, and a roll needs it.
-            damaged.segment.forget_unread_timestamp();
-            self.roll(now)?;
-        }
-        self.flush_closed_segments()?;
-        if damaged.is_missing() && may_abort {
-            self.restore_snapshot_at(&damaged.segment)?;
-        }
-        let check = self.check_segment(damaged.base())?;
-        if !Arc::ptr_eq(&check.segment, &damaged.segment) || check.next_base().is_none() {
-            return Err(CleanError::Interrupted);
-        }
-        Ok(SegmentRepair {
-            modified_ms: self.recreate_files(&damaged.segment)?,
-            output: Paused::new(damaged.base().0, self.config().index_interval_bytes),
-            progress: Progress {
-                walk: check.walk,
-                aborts: check.aborts,
-                end: damaged.base(),
-                hole_end: None,
-                gap: None,
-                log_start: self.local_start_offset(),
-                holes: Vec::new(),
-            },
-            damaged: damaged.clone(),
-            is_short: damaged.is_missing(),
-        })
+        self.log.begin_repair_with(now, damaged, true)
     }
 
     /// Writes the new segment up to `limit`. `patches` are all that begin before it, and after those of the earlier steps.
@@ -154,16 +117,16 @@ impl Log {
         limit: Offset,
     ) -> Result<SegmentRepair, CleanError> {
         let damaged = &repair.damaged;
-        if damaged.is_missing() && self.is_tiered() {
+        if damaged.is_missing() && self.log.tiering().is_tiered() {
             repair.progress.aborts.inherit(damaged.base(), aborted);
         }
         let mut rewrite = Rewrite {
-            output: repair.output.resume(self),
+            output: repair.output.resume(self.log),
             progress: &mut repair.progress,
             patches,
         };
         let written = rewrite.run(&damaged.findings, limit);
-        written.inspect_err(|_| self.undo_repair(damaged))?;
+        written.inspect_err(|_| self.log.undo_repair(damaged))?;
         repair.output = rewrite.output.pause();
         Ok(repair)
     }
@@ -183,33 +146,40 @@ impl Log {
         let (damaged, holes) = (&repair.damaged, repair.progress.holes);
         let finished = repair
             .output
-            .resume(self)
+            .resume(self.log)
             .finish(now.wall.0, repair.modified_ms);
         let (new, keeps_old) = finished
             .and_then(|it| it.ok_or(CleanError::Interrupted))
-            .and_then(|it| Ok((it, self.has_unreplaced_bytes(damaged, holes.is_empty())?)))
-            .inspect_err(|_| self.undo_repair(damaged))?;
+            .and_then(|it| {
+                Ok((
+                    it,
+                    self.log.has_unreplaced_bytes(damaged, holes.is_empty())?,
+                ))
+            })
+            .inspect_err(|_| self.log.undo_repair(damaged))?;
         let (is_whole, marks) = (holes.is_empty(), &new.segment.marks);
         marks.set_if(Mark::Short, repair.is_short && !is_whole);
         marks.set_if(
             Mark::Compacted,
-            self.config().compact || damaged.segment.marks.has(Mark::Compacted),
+            self.log.config().compact || damaged.segment.marks.has(Mark::Compacted),
         );
         new.segment.health.set(Findings {
             holes,
             ..Findings::default()
         });
         let old = [Arc::clone(&damaged.segment)];
-        self.swap(now, &old, new, damaged.truncations, Reason::HeldElsewhere)?;
+        self.log
+            .swap(now, &old, new, damaged.truncations, Reason::HeldElsewhere)?;
         if keeps_old {
             let path = damaged.segment.path(Kind::Log);
-            let kept = quarantine::free_name(&*self.fs, &path, quarantine::SUFFIX)?;
+            let kept = quarantine::free_name(&*self.log.fs, &path, quarantine::SUFFIX)?;
             let renamed = self
+                .log
                 .fs
                 .rename(&file_names::suffixed(&path, Suffix::Deleted), &kept);
             renamed.map_err(|error| Fault::new("keep", &path, error))?;
-            self.aside.note_file();
-            self.sync_dir(&self.dir)?;
+            self.log.aside.note_file();
+            self.log.sync_dir(&self.log.dir)?;
         }
         Ok(is_whole)
     }
@@ -220,8 +190,8 @@ impl Log {
     /// # Errors
     /// The errors of [`Self::patch_segment`].
     pub fn make_hole(&self, now: Now, gap: Range<Offset>) -> Result<(), CleanError> {
-        let truncations = self.published.truncation_count();
-        let view = self.view();
+        let truncations = self.log.published.truncation_count();
+        let view = self.log.view();
         let segment = Arc::clone(&view.segments[view.floor(gap.start)]);
         let damaged = DamagedSegment {
             findings: segment.health.findings().unwrap_or_default(),
@@ -230,7 +200,7 @@ impl Log {
             segment,
             truncations,
         };
-        let mut repair = self.begin_repair_with(now, &damaged, false)?;
+        let mut repair = self.log.begin_repair_with(now, &damaged, false)?;
         repair.progress.gap = Some(gap.start..gap.end.min(repair.progress.walk.offsets.end));
         repair.is_short = true;
         self.finish_repair(now, repair, &[], &[]).map(drop)
@@ -238,7 +208,45 @@ impl Log {
 
     /// Removes the file of a repair that will not be finished.
     pub fn abandon_repair(&self, repair: &SegmentRepair) {
-        self.undo_repair(&repair.damaged);
+        self.log.undo_repair(&repair.damaged);
+    }
+}
+
+impl Log {
+    fn begin_repair_with(
+        &self,
+        now: Now,
+        damaged: &DamagedSegment,
+        may_abort: bool,
+    ) -> Result<SegmentRepair, CleanError> {
+        if Arc::ptr_eq(self.view().active(), &damaged.segment) {
+            // The entry for the largest timestamp may be unreadable, and a roll needs it.
+            damaged.segment.forget_unread_timestamp();
+            self.roll(now)?;
+        }
+        self.flush_closed_segments()?;
+        if damaged.is_missing() && may_abort {
+            self.restore_snapshot_at(&damaged.segment)?;
+        }
+        let check = self.repair().check_segment(damaged.base())?;
+        if !Arc::ptr_eq(&check.segment, &damaged.segment) || check.next_base().is_none() {
+            return Err(CleanError::Interrupted);
+        }
+        Ok(SegmentRepair {
+            modified_ms: self.recreate_files(&damaged.segment)?,
+            output: Paused::new(damaged.base().0, self.config().index_interval_bytes),
+            progress: Progress {
+                walk: check.walk,
+                aborts: check.aborts,
+                end: damaged.base(),
+                hole_end: None,
+                gap: None,
+                log_start: self.tiering().local_start_offset(),
+                holes: Vec::new(),
+            },
+            damaged: damaged.clone(),
+            is_short: damaged.is_missing(),
+        })
     }
 
     fn undo_repair(&self, damaged: &DamagedSegment) {

@@ -22,7 +22,7 @@ use crate::{
     fault::Fault,
     file_names::Kind,
     fs::{Access, DirEntry, Footprint, Reason, remove_leftover},
-    log::{Log, Segment, StorageError, recovery::quarantine},
+    log::{Log, Repair, Segment, StorageError, recovery::quarantine},
 };
 
 /// The kind of truncated records.
@@ -107,14 +107,52 @@ impl Keep {
     }
 }
 
-impl Log {
+impl Repair<'_> {
     /// Whether the log may have `.diverged`, `.truncated` or `.quarantined` files. No disk access.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_set_aside(&self) -> bool {
-        self.aside.has_files.load(Ordering::SeqCst)
+        self.log.aside.has_files.load(Ordering::SeqCst)
     }
 
+    /// Marks the quarantined files of a short log as truncated, if it was elected at an `end` before their records.
+    ///
+    /// # Errors
+    /// [`StorageError`].
+    pub fn give_up_quarantined(&self, end: Offset) -> Result<(), StorageError> {
+        self.log.status.check_open()?;
+        let short = self
+            .incomplete()
+            .filter(|it| it.is_short && it.end > Some(end));
+        for (name, _) in short.iter().flat_map(|it| &it.files) {
+            let path = self.log.dir.join(name);
+            let target = self.log.name_for(
+                &path.with_extension(""),
+                self.log.keep_as(SetAside::Committed, end),
+            )?;
+            match self.log.fs.rename(&path, &target) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                renamed => renamed.map_err(|error| Fault::new("rename", &path, error))?,
+            }
+            self.log.aside.note_file();
+        }
+        Ok(())
+    }
+
+    /// The number of files whose records may have been committed, and are not in the log.
+    ///
+    /// # Errors
+    /// [`StorageError`].
+    pub fn review_set_aside(&self, _: Now) -> Result<u32, StorageError> {
+        let files = self.log.list_set_aside()?;
+        Ok(files
+            .iter()
+            .filter(|it| it.0.needs_review())
+            .count()
+            .saturate())
+    }
+}
+
+impl Log {
     /// The way to keep the records from `offset` on.
     pub(in crate::log) fn keep_as(&self, kind: SetAside, offset: Offset) -> Keep {
         let has_predecessor = self.log_start_offset() < offset;
@@ -197,45 +235,6 @@ impl Log {
         })
     }
 
-    /// Marks the quarantined files of a short log as truncated, if it was elected at an `end` before their records.
-    ///
-    /// # Errors
-    /// [`StorageError`].
-    #[doc(hidden)]
-    pub fn give_up_quarantined(&self, end: Offset) -> Result<(), StorageError> {
-        self.status.check_open()?;
-        let short = self
-            .incomplete()
-            .filter(|it| it.is_short && it.end > Some(end));
-        for (name, _) in short.iter().flat_map(|it| &it.files) {
-            let path = self.dir.join(name);
-            let target = self.name_for(
-                &path.with_extension(""),
-                self.keep_as(SetAside::Committed, end),
-            )?;
-            match self.fs.rename(&path, &target) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                renamed => renamed.map_err(|error| Fault::new("rename", &path, error))?,
-            }
-            self.aside.note_file();
-        }
-        Ok(())
-    }
-
-    /// The number of files whose records may have been committed, and are not in the log.
-    ///
-    /// # Errors
-    /// [`StorageError`].
-    #[doc(hidden)]
-    pub fn review_set_aside(&self, _: Now) -> Result<u32, StorageError> {
-        let files = self.list_set_aside()?;
-        Ok(files
-            .iter()
-            .filter(|it| it.0.needs_review())
-            .count()
-            .saturate())
-    }
-
     fn list_set_aside(&self) -> Result<Vec<(FileName, DirEntry)>, StorageError> {
         self.status.check_open()?;
         let entries = self
@@ -253,7 +252,7 @@ impl Log {
 
     /// Whether the log may still have to take records back from this file.
     fn may_salvage(&self, name: FileName) -> bool {
-        name.kind.is_none() && self.incomplete().is_some()
+        name.kind.is_none() && self.repair().incomplete().is_some()
     }
 
     /// A walk over a set-aside file; `None` if it is gone.

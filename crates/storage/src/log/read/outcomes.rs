@@ -239,7 +239,8 @@ impl Log {
                     && !aborted.any(|it| it.producer_id.0 == id && it.first_offset < end);
             }
             // The index may have lost an entry together with the marker, so the read waits for the repair.
-            if let Some(error) = damage.filter(|_| seems_committed && self.is_replicated()) {
+            if let Some(error) = damage.filter(|_| seems_committed && self.repair().is_replicated())
+            {
                 return Err(error);
             }
         }

@@ -27,7 +27,7 @@ impl Log {
             let index = view.floor(offset);
             match view.segments.get(index) {
                 Some(segment)
-                    if (self.local_start_offset()..view.end).contains(&offset)
+                    if (self.tiering().local_start_offset()..view.end).contains(&offset)
                         && segment.health.floor(offset.0).is_none() =>
                 {
                     segment

@@ -94,7 +94,7 @@ impl Log {
     #[inline]
     fn has_doubtful_epoch(&self, segment: &Segment, batch: &AnyBatch<'_>) -> bool {
         let header = batch.header();
-        self.is_replicated()
+        self.repair().is_replicated()
             && !segment.health.are_doubts_dismissed()
             && epoch_of(&header)
                 .zip(self.epoch_at(offsets_of(&header).start))

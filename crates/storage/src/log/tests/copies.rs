@@ -87,7 +87,7 @@ fn check(fs: &MemoryFileSystem, config: &LogConfig, end: i64, expected: &[(i64, 
             let log = open(fs).unwrap().0;
             assert_eq!(contents(&log), expected, "{point:?} {:?}", names(fs));
             assert_eq!(log.log_end_offset(), Offset(end), "{point:?}");
-            assert!(log.damaged_segments().is_empty(), "{point:?}");
+            assert!(log.repair().damaged_segments().is_empty(), "{point:?}");
         },
     );
 }
@@ -225,7 +225,10 @@ fn an_older_segment_does_not_continue_a_crashed_log_that_ends_at_its_base() {
     let log = open_with(&fs, LogConfig::default(), start).0;
     assert_eq!(contents(&log), all("new", 0..5));
     assert_eq!(set_aside(&fs), ["05.log.at5.quarantined"]);
-    assert_eq!(log.review_set_aside(Default::default()).unwrap(), 1);
+    assert_eq!(
+        log.repair().review_set_aside(Default::default()).unwrap(),
+        1
+    );
 }
 
 #[test]
@@ -267,11 +270,13 @@ fn a_stored_log_start_alone_hides_records_and_deletes_none() {
             .0;
         assert_eq!(contents(&log), all("v", start..9));
         log.apply_retention(at(0), log.log_end_offset()).unwrap();
-        log.expire_set_aside(at(0), log.log_end_offset(), &[])
+        log.repair()
+            .expire_set_aside(at(0), log.log_end_offset(), &[])
             .unwrap();
         assert_eq!(set_aside(&fs).len(), kept);
         // The topic's retention still applies.
-        log.expire_set_aside(at(1 << 40), log.log_end_offset(), &[])
+        log.repair()
+            .expire_set_aside(at(1 << 40), log.log_end_offset(), &[])
             .unwrap();
         assert_eq!(set_aside(&fs), [""; 0]);
     }
@@ -301,7 +306,7 @@ fn no_closed_segment_is_read_if_the_claims_agree() {
     let steps = fs.steps();
     let (log, recovered) = try_hosted(&fs, LogConfig::default(), 0, 9).unwrap();
     assert_eq!((recovered, fs.steps()), (Recovered::default(), steps));
-    assert_eq!(log.suspect_segment(), None);
+    assert_eq!(log.repair().suspect_segment(), None);
 }
 
 #[test]

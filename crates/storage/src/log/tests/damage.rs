@@ -109,18 +109,23 @@ fn replica(fs: &MemoryFileSystem, clean: bool) -> Log {
 /// Checks all segments, and returns the holes.
 fn scan(log: &Log) -> Vec<Range<i64>> {
     for (base, _) in log.segments() {
-        let mut check = log.check_segment(base).unwrap();
+        let mut check = log.repair().check_segment(base).unwrap();
         while check.step(log, 100) > 0 && !check.is_done() {}
     }
-    let holes = log.damaged_segments().into_iter().flat_map(|it| it.holes);
+    let holes = log
+        .repair()
+        .damaged_segments()
+        .into_iter()
+        .flat_map(|it| it.holes);
     holes.map(|it| it.start.0..it.end.0).collect()
 }
 
 fn repair(log: &Log, from: &Log) {
     scan(log);
-    for segment in log.damaged_segments() {
+    for segment in log.repair().damaged_segments() {
         let patch = |it: &Range<Offset>| {
-            log.accept_patch(it, &from.read_intact(it.start, 1000).unwrap(), &[])
+            log.repair()
+                .accept_patch(it, &from.repair().read_intact(it.start, 1000).unwrap(), &[])
                 .unwrap()
         };
         let patches: Vec<_> = segment
@@ -129,13 +134,15 @@ fn repair(log: &Log, from: &Log) {
             .chain(&segment.doubts)
             .filter_map(patch)
             .collect();
-        log.patch_segment(at(0), &segment, &patches).unwrap();
+        log.repair()
+            .patch_segment(at(0), &segment, &patches)
+            .unwrap();
     }
 }
 
 /// Appends the next batch of `from`.
 fn copy_batch(log: &Log, from: &Log) {
-    let patch = from.read_intact(log.log_end_offset(), 1).unwrap();
+    let patch = from.repair().read_intact(log.log_end_offset(), 1).unwrap();
     log.append_as_follower(at(0), &patch.records, LeaderEpoch(9))
         .unwrap();
 }
@@ -165,7 +172,7 @@ fn any_flipped_byte_or_lost_end_of_a_segment_or_index_is_repaired() {
     let fs = stored();
     let intact = replica(&fs.fork(), true);
     scan(&intact);
-    assert!(intact.damaged_segments().is_empty());
+    assert!(intact.repair().damaged_segments().is_empty());
     for name in names(&fs)
         .iter()
         .filter(|it| it.ends_with("index") || it.ends_with(".log"))
@@ -178,14 +185,17 @@ fn any_flipped_byte_or_lost_end_of_a_segment_or_index_is_repaired() {
             }
             for (kind, fs) in damaged.iter().enumerate() {
                 let log = replica(fs, true);
-                let is_short = log.incomplete().is_some_and(|it| it.is_short);
+                let is_short = log.repair().incomplete().is_some_and(|it| it.is_short);
                 assert_eq!(is_short, log.log_end_offset() != END, "{name} {at} {kind}");
                 while log.log_end_offset() < END {
                     copy_batch(&log, &intact);
                 }
                 repair(&log, &intact);
                 scan(&log);
-                assert!(log.damaged_segments().is_empty(), "{name} {at} {kind}");
+                assert!(
+                    log.repair().damaged_segments().is_empty(),
+                    "{name} {at} {kind}"
+                );
                 assert!(answers(&log) == answers(&intact), "{name} {at} {kind}");
             }
         }
@@ -200,14 +210,14 @@ fn a_log_that_recovery_cuts_knows_it_until_it_has_salvaged_its_records() {
         let fs = changed(&fs, FIRST, |it| it[byte] ^= 8);
         drop(replica(&fs, false));
         let log = replica(&fs, false);
-        let known = log.incomplete().map(|it| (it.is_short, it.end));
+        let known = log.repair().incomplete().map(|it| (it.is_short, it.end));
         assert_eq!(known, Some((true, Some(END))), "{byte}");
         copy_batch(&log, &intact);
         let append = |records: &[u8]| {
             log.append_as_follower(at(0), records, LeaderEpoch(9))
                 .map(drop)
         };
-        log.salvage(append).unwrap();
+        log.repair().salvage(append).unwrap();
         assert_eq!(log.log_end_offset(), END, "{byte}");
         assert!(answers(&log) == answers(&intact), "{byte}");
     }
@@ -231,10 +241,10 @@ fn only_the_offsets_that_no_copy_has_stay_unreadable() {
         assert_eq!(is_intact, offset != 2, "{offset}");
     }
     assert!(names(&damaged).contains(&format!("{FIRST}.quarantined")));
-    assert!(log.verify_segment(Offset(0)).is_err());
+    assert!(log.repair().verify_segment(Offset(0)).is_err());
     log.delete_records_before(Offset(3)).unwrap();
     repair(&log, &other);
-    log.verify_segment(Offset(0)).unwrap();
+    log.repair().verify_segment(Offset(0)).unwrap();
 }
 
 #[test]
@@ -260,7 +270,7 @@ fn a_damaged_time_index_expires_no_record() {
         ..small()
     });
     assert_eq!(log.apply_retention(at(2500), END).unwrap(), []);
-    assert_eq!(log.suspect_segment(), Some(Offset(0)));
+    assert_eq!(log.repair().suspect_segment(), Some(Offset(0)));
 }
 
 #[test]
@@ -281,9 +291,13 @@ fn a_truncation_keeps_committed_records_as_the_topic_does_and_others_for_a_week(
             retention_ms: -1,
             ..small()
         });
-        log.expire_set_aside(at(8 * 86_400_000), Offset(2), &[])
+        log.repair()
+            .expire_set_aside(at(8 * 86_400_000), Offset(2), &[])
             .unwrap();
-        assert_eq!(log.review_set_aside(at(8 * 86_400_000)).unwrap(), kept);
+        assert_eq!(
+            log.repair().review_set_aside(at(8 * 86_400_000)).unwrap(),
+            kept
+        );
         assert_eq!(bytes(kind.suffix()).is_empty(), kept == 0);
     }
 }
@@ -327,7 +341,7 @@ fn a_truncation_waits_for_the_repair_of_the_batches_that_it_replays() {
     let refused = log.truncate_keeping(at(0), Offset(4), SetAside::Diverged);
     assert!(matches!(refused, Err(StorageError::Corrupt { .. })));
     assert_eq!(
-        (log.log_end_offset(), log.suspect_segment()),
+        (log.log_end_offset(), log.repair().suspect_segment()),
         (END, Some(Offset(0)))
     );
 }
@@ -372,7 +386,10 @@ fn a_batch_in_the_value_of_a_damaged_one_is_no_record() {
     for position in [18, 8] {
         file.write_at(&[IoSlice::new(&[7, 7])], position).unwrap();
         assert_eq!(scan(&log).first(), Some(&(0..1)));
-        assert_eq!(log.read_intact(Offset(0), 1000).unwrap().records, [0_u8; 0]);
+        assert_eq!(
+            log.repair().read_intact(Offset(0), 1000).unwrap().records,
+            [0_u8; 0]
+        );
     }
 }
 
@@ -410,7 +427,7 @@ fn a_read_that_meets_a_raised_base_offset_fails() {
     for batch in any_batches(&file(&fs, FIRST)) {
         let log = replica(&changed(&fs, FIRST, |it| it[position + 7] ^= 64), true);
         assert!(log.read(Offset(0), 1000, END, true).is_err());
-        assert_eq!(log.suspect_segment(), Some(Offset(0)));
+        assert_eq!(log.repair().suspect_segment(), Some(Offset(0)));
         position += batch.unwrap().bytes().len();
     }
 }

@@ -63,7 +63,8 @@ fn filled(fs: &MemoryFileSystem) -> Log {
 
 fn try_offload(log: &Log, uploaded_end: i64) -> Result<Vec<Offset>, StorageError> {
     let limits = LocalRetention::new(-1, 1, Offset(uploaded_end));
-    log.apply_local_retention(at(0), log.log_end_offset(), limits)
+    log.tiering()
+        .apply_local_retention(at(0), log.log_end_offset(), limits)
 }
 
 fn offloaded(fs: &MemoryFileSystem) -> Log {
@@ -75,7 +76,7 @@ fn offloaded(fs: &MemoryFileSystem) -> Log {
 fn bounds(log: &Log) -> (i64, i64, i64) {
     (
         log.log_start_offset().0,
-        log.local_start_offset().0,
+        log.tiering().local_start_offset().0,
         log.log_end_offset().0,
     )
 }
@@ -89,19 +90,21 @@ fn stable(log: &Log) -> i64 {
 }
 
 fn sealed(log: &Log, base: i64) -> SealedSegment {
-    log.seal_segment(Offset(base)).unwrap().unwrap()
+    log.tiering().seal_segment(Offset(base)).unwrap().unwrap()
 }
 
 fn restart(log: &Log, start: i64, after: &SealedSegment) -> Result<(), RestartError> {
     let (epochs, producers) = (&after.leader_epochs, &after.producer_snapshot);
-    log.restart_after_remote(at(0), Offset(start), after.next_offset, epochs, producers)
+    log.tiering()
+        .restart_after_remote(at(0), Offset(start), after.next_offset, epochs, producers)
 }
 
 #[test]
 fn local_retention_takes_only_uploaded_and_committed_segments() {
     let log = filled(&disk());
     let apply = |now, high_watermark, limits| {
-        log.apply_local_retention(at(now), Offset(high_watermark), limits)
+        log.tiering()
+            .apply_local_retention(at(now), Offset(high_watermark), limits)
             .unwrap()
     };
     assert!(apply(9000, 8, LocalRetention::new(-1, -1, Offset(8))).is_empty());
@@ -123,7 +126,7 @@ fn local_retention_takes_only_uploaded_and_committed_segments() {
         apply(9000, 8, LocalRetention::new(0, -1, Offset(6))),
         [Offset(4)]
     );
-    let summaries = log.segment_summaries().unwrap();
+    let summaries = log.tiering().segment_summaries().unwrap();
     let extents: Vec<_> = summaries
         .iter()
         .map(|it| (it.base_offset.0, it.next_offset.0, it.is_closed))
@@ -146,7 +149,7 @@ fn total_retention_waits_until_tiering_is_off() {
     let log = offloaded(&disk());
     let late = at(i64::from(u32::MAX));
     assert!(log.apply_retention(late, Offset(8)).unwrap().is_empty());
-    log.set_tiered(false);
+    log.tiering().set_tiered(false);
     assert_eq!(
         (bounds(&log), pairs(&log.epochs())),
         ((4, 4, 8), vec![(3, 4), (4, 6)])
@@ -258,7 +261,8 @@ fn a_future_timestamp_does_not_keep_a_segment_kafka_20609() {
     assert!(log.roll_if_not_empty(at(5000)).unwrap());
     let limits = LocalRetention::new(1000, -1, Offset(1));
     let apply = |now| {
-        log.apply_local_retention(at(now), Offset(1), limits)
+        log.tiering()
+            .apply_local_retention(at(now), Offset(1), limits)
             .unwrap()
     };
     assert!(apply(6000).is_empty());
@@ -298,7 +302,7 @@ fn a_sealed_segment_has_the_bytes_of_its_files_even_on_a_full_disk() {
     end_transaction(&log, 7, 0, false).unwrap();
     try_append(&log, &batch(&["z"], 4000), LeaderEpoch(6)).unwrap();
     for base in [6, 1, 99] {
-        assert!(log.seal_segment(Offset(base)).unwrap().is_none());
+        assert!(log.tiering().seal_segment(Offset(base)).unwrap().is_none());
     }
     log.roll(at(0)).unwrap();
     try_append(&log, &batch(&["later"], 0), LeaderEpoch(9)).unwrap();
@@ -383,11 +387,16 @@ fn a_restart_with_invalid_input_changes_nothing() {
         (0, 6, epochs, &later_version),
     ];
     for (case, (start, offset, epochs, producers)) in cases.into_iter().enumerate() {
-        let refused =
-            log.restart_after_remote(at(0), Offset(start), Offset(offset), epochs, producers);
+        let refused = log.tiering().restart_after_remote(
+            at(0),
+            Offset(start),
+            Offset(offset),
+            epochs,
+            producers,
+        );
         assert!(matches!(refused, Err(RestartError::Invalid(_))), "{case}");
     }
-    log.set_tiered(false);
+    log.tiering().set_tiered(false);
     assert!(matches!(
         restart(&log, 0, &upload),
         Err(RestartError::Invalid(_))
@@ -519,7 +528,7 @@ fn a_log_that_was_started_late_without_tiering_has_no_remote_part() {
 fn a_copy_takes_the_remote_part_of_its_source() {
     let (fs, source) = (disk(), offloaded(&disk()));
     let copy = open_small(&fs);
-    copy.restart_like(at(0), &source).unwrap();
+    copy.tiering().restart_like(at(0), &source).unwrap();
     while copy.log_end_offset() < Offset(8) {
         let slice = source
             .read(copy.log_end_offset(), 1000, Offset(8), true)
@@ -536,7 +545,7 @@ fn a_copy_takes_the_remote_part_of_its_source() {
     assert_eq!(state(&copy), state(&source));
 
     source.delete_records_before(Offset(5)).unwrap();
-    copy.restart_like(at(0), &source).unwrap();
+    copy.tiering().restart_like(at(0), &source).unwrap();
     assert_eq!(bounds(&copy), (5, 5, 5));
 }
 

@@ -21,7 +21,7 @@ use crate::{
     file_names::{Kind, LOST_EPOCHS, RESTARTING, STAGED},
     fs::{Access, Reason, write_whole},
     log::{
-        Flushing, Log, StorageError,
+        Flushing, Log, StorageError, Tiering,
         damage::set_aside::Disposal,
         epochs::{self, Epochs},
         producers::{Producers, snapshot},
@@ -52,7 +52,7 @@ struct RemotePart {
     producers: Producers,
 }
 
-impl Log {
+impl Tiering<'_> {
     /// Removes all segments, and continues at `offset` as a log that starts at `log_start`. `leader_epochs`, of at
     /// most 16 MiB, and `producer_snapshot` are those of the remote segment that ends there. Its open
     /// transactions hold the last stable offset.
@@ -74,7 +74,9 @@ impl Log {
             return Err(RestartError::Invalid("the log is not tiered".to_owned()));
         }
         let remote = RemotePart::parse(log_start, offset, leader_epochs, producer_snapshot);
-        Ok(self.restart_with(now, remote.map_err(RestartError::Invalid)?)?)
+        Ok(self
+            .log
+            .restart_with(now, remote.map_err(RestartError::Invalid)?)?)
     }
 
     /// Removes all segments, and continues where the local records of `source` begin, in order to copy them.
@@ -83,17 +85,19 @@ impl Log {
     ///
     /// # Errors
     /// [`StorageError`] of either log.
-    pub fn restart_like(&self, now: Now, source: &Self) -> Result<(), StorageError> {
+    pub fn restart_like(&self, now: Now, source: &Log) -> Result<(), StorageError> {
         let remote = source.remote_part()?;
         let offset = remote.offset;
-        self.set_tiered(source.is_tiered());
+        self.set_tiered(source.tiering().is_tiered());
         if remote.log_start < offset {
-            self.restart_with(now, remote)
+            self.log.restart_with(now, remote)
         } else {
-            self.truncate_fully_and_start_at(now, offset)
+            self.log.truncate_fully_and_start_at(now, offset)
         }
     }
+}
 
+impl Log {
     fn remote_part(&self) -> Result<RemotePart, StorageError> {
         let mut flushing = self.flushing.lock();
         self.status.check_open()?;

@@ -7,7 +7,7 @@ use ottla_types::{Now, Offset};
 use crate::{
     fault::Fault,
     file_names::Kind,
-    log::{Flushing, Log, StorageError, retention::Removal, segment::Segment},
+    log::{Flushing, Log, StorageError, Tiering, retention::Removal, segment::Segment},
 };
 
 /// The limits of the local part of a tiered log.
@@ -34,7 +34,7 @@ impl LocalRetention {
     }
 }
 
-impl Log {
+impl Tiering<'_> {
     /// Removes the oldest segments that are uploaded, end at or before `high_watermark`, and breach the
     /// limits. The log start offset stays. Returns their base offsets. Does nothing unless the log is tiered.
     ///
@@ -50,30 +50,32 @@ impl Log {
         high_watermark: Offset,
         limits: LocalRetention,
     ) -> Result<Vec<Offset>, StorageError> {
-        let mut flushing = self.flushing.lock();
-        self.status.check_open()?;
+        let mut flushing = self.log.flushing.lock();
+        self.log.status.check_open()?;
         let mut removed = Vec::new();
         if !self.is_tiered() {
             return Ok(removed);
         }
         let start = self.local_start_offset();
         let limit = u64::try_from(limits.retention_bytes).unwrap_or(u64::MAX);
-        let mut excess = self.size().saturating_sub(limit);
-        let due = self.count(high_watermark, |segment, next| {
+        let mut excess = self.log.size().saturating_sub(limit);
+        let due = self.log.count(high_watermark, |segment, next| {
             let is_surplus = excess >= segment.size() && excess > 0;
             excess = excess.saturating_sub(segment.size());
             // The active segment is only closed here, so it need not be uploaded. Appends may have
             // closed it since, but never make a closed one active.
-            let is_active = segment.base() == self.view().active().base();
+            let is_active = segment.base() == self.log.view().active().base();
             Ok(next <= start
                 || (is_active || next <= limits.uploaded_end)
-                    && (is_surplus || self.is_locally_old(segment, now, limits.retention_ms)?))
+                    && (is_surplus
+                        || self.log.is_locally_old(segment, now, limits.retention_ms)?))
         })?;
         let closed = due.count - usize::from(due.has_last);
-        let count = self.save_state_of_first(&mut flushing, closed)?;
-        self.remove_closed(&mut flushing, now, count, Removal::Local, &mut removed)?;
+        let count = self.log.save_state_of_first(&mut flushing, closed)?;
+        self.log
+            .remove_closed(&mut flushing, now, count, Removal::Local, &mut removed)?;
         if due.has_last && count == closed {
-            match self.roll_if_not_empty(now) {
+            match self.log.roll_if_not_empty(now) {
                 // The next call rolls, and has the space of the removed segments.
                 Err(StorageError::Io(fault)) if fault.is_shortage() && !removed.is_empty() => {
                     tracing::warn!("Cannot begin a new segment yet: {fault}");
@@ -83,7 +85,9 @@ impl Log {
         }
         Ok(removed)
     }
+}
 
+impl Log {
     fn is_locally_old(
         &self,
         segment: &Segment,

@@ -15,7 +15,7 @@ use crate::{
     file_names::Kind,
     fs::{Background, File, SHARED_STEP},
     log::{
-        Log, StorageError,
+        StorageError, Tiering,
         index::{Entry, OnDisk},
         segment::Segment,
     },
@@ -111,14 +111,14 @@ impl SegmentReader {
     }
 }
 
-impl Log {
+impl Tiering<'_> {
     /// All local segments, in offset order. The first call reads the end of each time index.
     ///
     /// # Errors
     /// [`StorageError`].
     pub fn segment_summaries(&self) -> Result<Vec<SegmentSummary>, StorageError> {
-        self.consistently(|view| {
-            let first_base = self.published.first_base.load(Ordering::Acquire);
+        self.log.consistently(|view| {
+            let first_base = self.log.published.first_base.load(Ordering::Acquire);
             let first = view.floor(Offset(first_base));
             let summarize = |(index, segment): (usize, &Arc<Segment>)| {
                 let (next, size) = (view.segments.get(index + 1), view.size_of(index));
@@ -128,7 +128,7 @@ impl Log {
                     size,
                     max_timestamp: match size {
                         0 => segment.created_ms(),
-                        _ => self.newest_timestamp(segment)?,
+                        _ => self.log.newest_timestamp(segment)?,
                     },
                     is_closed: next.is_some(),
                 })
@@ -149,11 +149,11 @@ impl Log {
     /// # Errors
     /// [`StorageError`].
     pub fn seal_segment(&self, base: Offset) -> Result<Option<SealedSegment>, StorageError> {
-        let mut flushing = self.flushing.lock();
-        self.status.check_open()?;
-        let view = self.view();
+        let mut flushing = self.log.flushing.lock();
+        self.log.status.check_open()?;
+        let view = self.log.view();
         let index = view.floor(base);
-        let is_local = base.0 >= self.published.first_base.load(Ordering::Acquire);
+        let is_local = base.0 >= self.log.published.first_base.load(Ordering::Acquire);
         let segment = view
             .segments
             .get(index)
@@ -162,15 +162,17 @@ impl Log {
             return Ok(None);
         };
         let next_offset = Offset(next.base());
-        self.sync_closed_segments(&view)?;
-        self.seal_closed_segments(&mut flushing)?;
+        self.log.sync_closed_segments(&view)?;
+        self.log.seal_closed_segments(&mut flushing)?;
         let before = view.segments.get(..=index).unwrap_or_default();
-        let snapshot = self.snapshot_after(&mut flushing, before, next_offset.0)?;
-        let max_timestamp = self.newest_timestamp(segment)?;
+        let snapshot = self
+            .log
+            .snapshot_after(&mut flushing, before, next_offset.0)?;
+        let max_timestamp = self.log.newest_timestamp(segment)?;
         // The time index of a recovered segment may lack its last entry.
         segment.push_largest_timestamp();
 
-        let mut epochs = self.epochs.lock().clone();
+        let mut epochs = self.log.epochs.lock().clone();
         epochs.truncate_end(next_offset);
         let leader_epochs = epochs.encode();
         epochs.truncate_start(base);
@@ -196,8 +198,8 @@ impl Log {
                 segment: Arc::clone(segment),
                 file: segment.log().map_err(failed(Kind::Log))?,
                 size: segment.size(),
-                truncations: Arc::clone(&self.published.truncations),
-                truncations_then: self.published.truncation_count(),
+                truncations: Arc::clone(&self.log.published.truncations),
+                truncations_then: self.log.published.truncation_count(),
             },
         }))
     }

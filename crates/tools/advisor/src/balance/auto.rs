@@ -40,7 +40,6 @@ const MODE_LIMIT: Duration = Duration::from_secs(30);
 
 /// Whether the cluster balances itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Mode {
     /// Nothing moves, and no state is kept.
     #[default]
@@ -72,7 +71,6 @@ impl Mode {
 
 /// The `ottla.balance.*` settings of a broker. A delay of `None` turns its trigger off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Settings {
     /// The mode.
     pub mode: Mode,
@@ -104,7 +102,6 @@ impl Default for Settings {
 
 /// The cluster as one broker knows it, without a request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct View {
     /// Node id of this broker.
     pub node: i32,
@@ -144,7 +141,6 @@ pub trait Host {
 
 /// The state of the automatic mode.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Status {
     /// Node id of the broker that acts.
     pub node: i32,

@@ -13,7 +13,6 @@ use super::{Balancer, Goal, Move, PartitionLayout};
 use crate::health::Health;
 
 /// The brokers' reports on their records, by partition.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Damage {
     /// The brokers with a damaged replica.

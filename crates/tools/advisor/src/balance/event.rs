@@ -5,7 +5,6 @@ use ottla_types::TopicPartition;
 
 /// A report of a run.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Event {
     /// The state of the moves. Comes at least once a second while brokers answer.
     Progress(Progress),
@@ -28,7 +27,6 @@ pub enum Event {
 
 /// How far a run has come.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Progress {
     /// Number of moves that have ended.
     pub moves_done: usize,

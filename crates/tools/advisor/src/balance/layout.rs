@@ -18,7 +18,6 @@ use super::{
 
 /// The brokers of a cluster and the places of its replicas.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Layout {
     /// The brokers that are running, by node id.
     pub brokers: BTreeMap<i32, BrokerLayout>,
@@ -40,7 +39,6 @@ pub struct Layout {
 
 /// A running broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct BrokerLayout {
     /// Its rack.
     pub rack: Option<String>,
@@ -67,7 +65,6 @@ pub(super) struct Directory {
 
 /// The replicas of a partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PartitionLayout {
     /// Node ids of its brokers, the preferred leader first. During a reassignment, its target.
     pub replicas: Vec<i32>,

@@ -16,7 +16,6 @@ use crate::text::{listed, named};
 
 /// What a plan is to achieve.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Goal {
     /// The brokers to empty. If there are none, the goal is an even cluster.
     pub drained: BTreeSet<i32>,
@@ -102,7 +101,6 @@ impl Goal {
 
 /// The changes that take a cluster to a [`Goal`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Plan {
     /// The goal.
     pub goal: Goal,
@@ -275,7 +273,6 @@ impl Plan {
 
 /// The reassignment of one partition. Replicas are node ids, the preferred leader first.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Move {
     /// The partition.
     pub partition: TopicPartition,
@@ -303,7 +300,6 @@ impl Move {
 
 /// The effect of a plan on a broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct BrokerChange {
     /// The broker's rack.
     pub rack: Option<String>,
@@ -319,7 +315,6 @@ pub struct BrokerChange {
 
 /// The share of a cluster's partitions that a broker has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Load {
     /// Number of replicas.
     pub replicas: usize,
@@ -337,7 +332,6 @@ pub struct Load {
 
 /// The difference between a broker's load and its fair share. `Display` gives a text such as `-40% disk`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Skew {
     /// The difference in percent of the fair share. An empty broker has -100.
     pub percent: i32,
@@ -347,7 +341,6 @@ pub struct Skew {
 
 /// A measure of a broker's load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Measure {
     /// [`Load::bytes`], in proportion to the size of its disks.
     Disk,

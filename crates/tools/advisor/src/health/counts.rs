@@ -4,7 +4,6 @@ use ottla_client::PartitionMetadata;
 
 /// The state of a partition's replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum PartitionState {
     /// All replicas are in the ISR, and their brokers are running.
     InSync,
@@ -30,7 +29,6 @@ impl PartitionState {
 
 /// The number of partitions in each [`PartitionState`], including those of internal topics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PartitionCounts {
     /// All partitions.
     pub total: usize,

@@ -16,7 +16,6 @@ use crate::{
 
 /// The answer to a question about a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Answer {
     /// Everything was checked, and nothing speaks against it.
     Yes,
@@ -40,7 +39,6 @@ impl Answer {
 
 /// An [`Answer`] with its reasons. `Display` gives the text that `ottla health` prints.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct NodeAnswer {
     /// The answer.
     pub answer: Answer,

@@ -36,7 +36,6 @@ pub(super) struct Gist {
 
 /// A verdict, divided into what a screen shows and what it folds. `Display` gives the former.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Outline {
     /// The headline, its cause with one step, the losses, the notices that need action, and the notes.
     pub shown: Diagnosis,

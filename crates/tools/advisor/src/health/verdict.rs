@@ -18,7 +18,6 @@ use crate::why::{Cause, Diagnosis};
 
 /// The health of a cluster at one moment. `Display` gives all findings, and [`Self::outline`] a short form.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Health {
     /// The worst status of the checks.
     pub status: Status,
@@ -47,7 +46,6 @@ pub struct Health {
 
 /// The overall result, or that of one check. Worse values compare as greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Status {
     /// Everything was checked, and nothing is wrong.
     Healthy,
@@ -77,7 +75,6 @@ impl Status {
 
 /// A part of the cluster that is checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Check {
     /// The leader and the voters of the metadata quorum.
     Quorum,
@@ -132,7 +129,6 @@ impl Check {
 
 /// The result of one check.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CheckResult {
     /// The check.
     pub check: Check,
@@ -150,7 +146,6 @@ pub struct CheckResult {
 
 /// The state of a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum BrokerState {
     /// The broker answers, and is not fenced.
     Running,
@@ -177,7 +172,6 @@ impl BrokerState {
 
 /// The voters of the metadata quorum, by node id.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Voters {
     /// The active controller, unless the quorum is lost.
     pub leader: Option<i32>,
@@ -207,7 +201,6 @@ impl Health {
     }
 
     /// Whether `broker` is running, or is not known to have failed. Its partitions do not count as offline then.
-    #[doc(hidden)]
     #[must_use]
     pub fn may_be_running(&self, broker: i32) -> bool {
         self.observations.may_be_running(broker)
@@ -233,7 +226,6 @@ impl Health {
     }
 
     /// The ids of the groups that need attention.
-    #[doc(hidden)]
     pub fn troubled_groups(&self) -> impl Iterator<Item = &str> {
         let troubled = self.observations.groups.troubled.iter();
         troubled.map(|(id, _)| id.as_str())

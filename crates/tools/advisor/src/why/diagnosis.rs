@@ -7,7 +7,6 @@ use ottla_types::text::shell_word;
 
 /// The state that was examined, and its causes. `Display` gives the text that `ottla why` prints.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Diagnosis {
     /// The state, in a sentence or two.
     pub summary: String,
@@ -23,7 +22,6 @@ pub struct Diagnosis {
 
 /// One cause, with its remedies.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Finding {
     /// The kind of cause.
     pub cause: Cause,
@@ -37,7 +35,6 @@ pub struct Finding {
 
 /// A command that examines or removes a cause. [`Diagnosis::command_line`] gives its text.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Step {
     /// The purpose of the command.
     pub purpose: String,
@@ -50,7 +47,6 @@ macro_rules! causes {
     ($($(#[$doc:meta])* $variant:ident = $name:literal,)*) => {
         /// A kind of cause.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        #[non_exhaustive]
         pub enum Cause {
             $($(#[$doc])* $variant,)*
         }

@@ -84,7 +84,7 @@ pub(super) fn marker(id: i64, committed: bool) -> (EndTxnMarker, Vec<u8>) {
 /// When the disk fails.
 pub(super) fn contents(log: &Log) -> Result<Vec<Record>, ReadError> {
     let end = log.log_end_offset();
-    let mut next = log.local_start_offset();
+    let mut next = log.tiering().local_start_offset();
     let mut found = Vec::new();
     let mut decompressor = Decompressor::new();
     while next < end {

@@ -171,7 +171,7 @@ pub(super) fn start_with(fs: &Arc<dyn FileSystem>, config: LogConfig) -> Started
         now: at(0),
     };
     let (log, _) = Log::open(Arc::clone(fs), found.path.clone(), config, start)?;
-    let missing = log.damaged_segments();
+    let missing = log.repair().damaged_segments();
     assert!(
         missing.is_empty(),
         "the segment list reports a false loss: {missing:?}"

@@ -143,7 +143,7 @@ impl Scenario for TieredScenario {
                 "the epoch of offset {offset}"
             );
         }
-        let local = log.local_start_offset().0..end.0;
+        let local = log.tiering().local_start_offset().0..end.0;
         let expected = LEADER
             .records
             .iter()
@@ -172,7 +172,7 @@ impl Scenario for TieredScenario {
             .into_iter()
             .filter(|(base, _)| *base >= start)
         {
-            if let Some(sealed) = log.seal_segment(base).expect("a segment") {
+            if let Some(sealed) = log.tiering().seal_segment(base).expect("a segment") {
                 check_sealed(&sealed);
             }
         }
@@ -193,15 +193,15 @@ impl Follower<'_> {
         match action {
             Action::Follow(to) => (end.0..to).try_for_each(|offset| self.copy(Offset(offset)))?,
             Action::Seal(base) => {
-                let sealed = self.in_service(|| log.seal_segment(Offset(base)))?;
+                let sealed = self.in_service(|| log.tiering().seal_segment(Offset(base)))?;
                 check_sealed(&sealed.expect("a closed segment"));
                 promises
                     .change(|promise| promise.least_end = promise.least_end.max(base + SEGMENT));
             }
             Action::Offload(to) => {
                 let limits = LocalRetention::new(-1, 1, Offset(to));
-                self.in_service(|| log.apply_local_retention(at(0), end, limits))?;
-                let local_start = log.local_start_offset().0;
+                self.in_service(|| log.tiering().apply_local_retention(at(0), end, limits))?;
+                let local_start = log.tiering().local_start_offset().0;
                 assert!(local_start == to || promises.fault().is_some());
                 promises.change(|promise| promise.least_end = promise.least_end.max(local_start));
             }
@@ -217,13 +217,19 @@ impl Follower<'_> {
                 let (epochs, producers) = (&remote.leader_epochs, &remote.producer_snapshot);
                 promises.change(|promise| promise.least_end = 0);
                 self.in_service(|| {
-                    log.restart_after_remote(at(0), start, Offset(offset), epochs, producers)
+                    log.tiering().restart_after_remote(
+                        at(0),
+                        start,
+                        Offset(offset),
+                        epochs,
+                        producers,
+                    )
                 })?;
                 promises.change(|promise| promise.least_end = offset);
                 self.store_offsets()?;
             }
             Action::Truncate(offset) => {
-                let to = if offset < log.local_start_offset().0 {
+                let to = if offset < log.tiering().local_start_offset().0 {
                     start.0
                 } else {
                     offset
@@ -252,7 +258,7 @@ impl Follower<'_> {
         let is_excused = |fault: &ottla_storage::Fault| {
             fault.path().ends_with("ottla.restart-epochs.tmp")
                 && fault.operation() == "rename"
-                && self.log.local_start_offset() > self.log.log_start_offset()
+                && self.log.tiering().local_start_offset() > self.log.log_start_offset()
         };
         if self.promises.fault() == Some(FaultKind::NoSpace) {
             assert!(
@@ -389,7 +395,11 @@ impl Leader {
     }
 
     fn sealed(&self, base: Offset) -> SealedSegment {
-        let sealed = self.log.seal_segment(base).expect("a disk that works");
+        let sealed = self
+            .log
+            .tiering()
+            .seal_segment(base)
+            .expect("a disk that works");
         sealed.expect("a closed segment")
     }
 }

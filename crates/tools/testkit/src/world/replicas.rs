@@ -127,7 +127,7 @@ pub(super) fn batches_between(partition: &Partition, start: Offset, end: Offset)
 
 /// The records on the disk of a replica, from its log start offset on.
 fn records(partition: &Partition) -> Vec<(i64, Record)> {
-    let start = partition.log().local_start_offset();
+    let start = partition.log().tiering().local_start_offset();
     records_in(&batches_from(partition, start), start)
 }
 

@@ -112,6 +112,7 @@ fn topics(call: &Call<'_>, request: &DescribeLogDirsRequest<'_>) -> UseReport {
         let known = call
             .node
             .partitions()
+            .uses()
             .use_of(call.now.wall, &image, topic)?;
         let is_allowed = access.allows(Operation::Describe, Resource::Topic(&topic.name));
         is_allowed.then_some(known)

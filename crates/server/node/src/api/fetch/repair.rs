@@ -70,7 +70,7 @@ fn read(
     });
     let answer = RepairAnswer {
         offsets: patch.offsets,
-        cleaned: hosted.cleaned_offset(&partition),
+        cleaned: hosted.cleaning().cleaned_offset(&partition),
     };
     Ok(PartitionData {
         high_watermark,

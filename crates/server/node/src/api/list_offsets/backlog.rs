@@ -163,7 +163,7 @@ fn describe(
             continue;
         }
         effort::spend(SEARCH).map_err(|_| ErrorCode::REQUEST_TIMED_OUT)?;
-        let unread = match from < partition.log().local_start_offset() {
+        let unread = match from < partition.log().tiering().local_start_offset() {
             true => Some(remote_unread(
                 partition,
                 remote.as_ref().map_err(|it| *it)?,
@@ -213,7 +213,7 @@ fn bytes_from(partition: &Partition, offset: Offset) -> u128 {
     let count =
         |from: Offset| u128::try_from(log.log_end_offset().0.saturating_sub(from.0)).unwrap_or(0);
     u128::from(log.size()) * count(offset)
-        / count(log.segment_base_at(log.local_start_offset())).max(1)
+        / count(log.segment_base_at(log.tiering().local_start_offset())).max(1)
 }
 
 /// The milliseconds until retention may delete `unread`, if the log keeps growing by `bytes` in each `span`.

@@ -87,7 +87,7 @@ impl WaitingRequest for Delayed {
             return call.park(Some(deadline), self);
         }
         let (began, now) = (call.context.received_at, call.now.mono);
-        if self.acks != Acks::All && call.node.partitions().has_paused_since(began, now) {
+        if self.acks != Acks::All && call.node.partitions().pauses().has_paused_since(began, now) {
             call.connection.closing(
                 "this broker has paused during a write with acks=1, and may no longer lead",
             );

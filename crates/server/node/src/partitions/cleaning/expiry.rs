@@ -3,12 +3,13 @@
 use ottla_storage::StorageError;
 use ottla_types::{Now, Uuid};
 
-use crate::partitions::HostedPartitions;
+use super::Cleaning;
+use crate::partitions::Component;
 
-impl HostedPartitions {
+impl Component<'_, Cleaning> {
     /// Implements [`Node::expire_producers`](crate::Node::expire_producers).
     pub(crate) fn expire_producers(&self, now: Now, directory: Uuid) {
-        for partition in self.partitions_in(directory) {
+        for partition in self.hosted.partitions_in(directory) {
             partition.log().expire_producers(now);
         }
     }
@@ -20,7 +21,7 @@ impl HostedPartitions {
         directory: Uuid,
     ) -> Result<(), StorageError> {
         let mut outcome = Ok(());
-        for partition in self.partitions_in(directory) {
+        for partition in self.hosted.partitions_in(directory) {
             let log = partition.log();
             if log.fault().is_none() {
                 let deleted = log.delete_pending(now).map(drop);

@@ -4,21 +4,23 @@ use std::sync::Arc;
 
 use ottla_types::Now;
 
-use super::CleaningFault;
-use crate::partitions::{HostedPartitions, Partition};
+use super::{Cleaning, CleaningFault};
+use crate::partitions::{Component, Partition};
 
-impl HostedPartitions {
+impl Component<'_, Cleaning> {
     /// Implements [`Node::unhealed`](crate::Node::unhealed).
     pub(crate) fn unhealed(&self) -> Vec<Arc<Partition>> {
-        let state = self.cleaning.state.lock();
+        let state = self.own.state.lock();
         let needs_healing = |it: &&Arc<Partition>| {
             // A cleaner checkpoint shows that the topic was compacted earlier.
             it.log().segment_count() > 1
-                && (it.config().cleanup.compact || self.directories.first_dirty(it).is_some())
-                && it.log().needs_healing(it.high_watermark())
+                && (it.config().cleanup.compact
+                    || self.hosted.directories.first_dirty(it).is_some())
+                && it.log().cleaning().needs_healing(it.high_watermark())
                 && self.may_rewrite(&state, it)
         };
-        self.map
+        self.hosted
+            .map
             .load()
             .iter()
             .filter(needs_healing)
@@ -33,13 +35,16 @@ impl HostedPartitions {
         partition: &Arc<Partition>,
         pace: &mut dyn FnMut(u64) -> bool,
     ) -> Result<u64, CleaningFault> {
-        let mut state = self.cleaning.state.lock();
+        let mut state = self.own.state.lock();
         if !self.may_rewrite(&state, partition) {
             return Ok(0);
         }
         state.in_progress.insert(partition.id());
         drop(state);
-        let healed = partition.log().heal(now, partition.high_watermark(), pace);
+        let healed = partition
+            .log()
+            .cleaning()
+            .heal(now, partition.high_watermark(), pace);
         let outcome = healed.map_err(CleaningFault::from);
         self.release(partition, &outcome);
         outcome

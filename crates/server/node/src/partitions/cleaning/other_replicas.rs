@@ -10,7 +10,8 @@ use ottla_metadata::{Consent, Image, state::Broker};
 use ottla_storage::directory::inventory::ReplicaId;
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Offset, Saturate};
 
-use crate::partitions::{HostedPartitions, Output, Partition};
+use super::Cleaning;
+use crate::partitions::{Component, Output, Partition};
 
 /// One process of a broker. Its successor may have lost the log.
 type Registration = (BrokerId, BrokerEpoch);
@@ -22,13 +23,13 @@ pub(super) struct CleanedOffsets {
     next_questions: Mono,
 }
 
-impl HostedPartitions {
+impl Component<'_, Cleaning> {
     fn reporting_replicas<'a>(
         &self,
         image: &'a Image,
         id: ReplicaId,
     ) -> impl Iterator<Item = &'a Broker> {
-        let local = self.context.node_id();
+        let local = self.hosted.context.node_id();
         let replicas = image
             .topics()
             .partition(id.0, id.1)
@@ -40,7 +41,7 @@ impl HostedPartitions {
 
     /// The offset from which on a compaction keeps all tombstones and markers.
     pub(super) fn first_needed_deletion(&self, id: ReplicaId) -> Offset {
-        let (image, others) = (self.context.image(), self.cleaning.others.lock());
+        let (image, others) = (self.hosted.context.image(), self.own.others.lock());
         let record = image.topics().partition(id.0, id.1);
         if record.is_none_or(|it| {
             it.replicas
@@ -65,8 +66,12 @@ impl HostedPartitions {
 
     /// The offset before which this replica needs no tombstone of another one.
     pub(crate) fn cleaned_offset(&self, partition: &Partition) -> Offset {
-        let cleaned = match self.context.config().logs.cleaner_enable {
-            true => self.directories.first_dirty(partition).unwrap_or(Offset(0)),
+        let cleaned = match self.hosted.context.config().logs.cleaner_enable {
+            true => self
+                .hosted
+                .directories
+                .first_dirty(partition)
+                .unwrap_or(Offset(0)),
             false => partition.log().durable_end_offset(),
         };
         cleaned.min(partition.high_watermark())
@@ -74,15 +79,23 @@ impl HostedPartitions {
 
     /// Prepares the questions to the other replicas, as often as the cleaner looks for work.
     pub(in crate::partitions) fn review_cleaned_offsets(&self, now: Mono, out: &mut Vec<Output>) {
-        let (image, others) = (self.context.image(), &mut *self.cleaning.others.lock());
+        let (image, others) = (self.hosted.context.image(), &mut *self.own.others.lock());
         if now < others.next_questions || image.cluster().brokers().nth(1).is_none() {
             return;
         }
-        others.next_questions =
-            now + Duration::from_millis(self.context.config().logs.cleaner_backoff_ms.saturate());
+        others.next_questions = now
+            + Duration::from_millis(
+                self.hosted
+                    .context
+                    .config()
+                    .logs
+                    .cleaner_backoff_ms
+                    .saturate(),
+            );
         let mut before = std::mem::take(&mut others.known);
         others.questions.clear();
         for partition in self
+            .hosted
             .map
             .load()
             .iter()
@@ -99,21 +112,19 @@ impl HostedPartitions {
                         .entry(registration)
                         .or_default()
                         .push(partition.id());
-                    self.wake_repairs(partition.directory(), out);
+                    self.hosted
+                        .fetcher_routes()
+                        .wake_repairs(partition.directory(), out);
                 }
             }
         }
     }
 
     pub(crate) fn take_cleaning_questions(&self) -> BTreeMap<Registration, Vec<ReplicaId>> {
-        std::mem::take(&mut self.cleaning.others.lock().questions)
+        std::mem::take(&mut self.own.others.lock().questions)
     }
 
     pub(crate) fn note_cleaned_offset(&self, id: ReplicaId, broker: Registration, offset: Offset) {
-        self.cleaning
-            .others
-            .lock()
-            .known
-            .insert((id, broker), offset);
+        self.own.others.lock().known.insert((id, broker), offset);
     }
 }

@@ -227,7 +227,7 @@ impl Directory {
             let name = partition.name();
             let log = partition.log();
             let start = log.log_start_offset();
-            let is_tiered = log.is_tiered();
+            let is_tiered = log.tiering().is_tiered();
             if start != partition.stored_start() || partition.lacks_tiered_entry() {
                 starts.push((partition, start, is_tiered));
                 if let Err(error) = log.confirm_start() {

@@ -109,7 +109,8 @@ impl Directories {
             high_watermark,
             recovery_point: log.recovery_point(),
             last_epoch,
-            is_intact: log.incomplete().is_none() && log.damaged_segments().is_empty(),
+            is_intact: log.repair().incomplete().is_none()
+                && log.repair().damaged_segments().is_empty(),
             bytes: 0,
             rank: self.latest().map_or(0, |it| {
                 deleted::rank(&it.image, (note.id, index), self.node)

@@ -98,7 +98,11 @@ impl Directories {
             && (plan.assigned == Uuid::LOST_DIR || self.was_in_lost_directory(plan.assigned))
         {
             // The metadata may still name the replica as eligible.
-            opened.log.log.set_incomplete(Some(Incomplete::short()))?;
+            opened
+                .log
+                .log
+                .repair()
+                .set_incomplete(Some(Incomplete::short()))?;
         }
         Ok(opened)
     }
@@ -267,7 +271,7 @@ impl Directories {
         evidence
     }
 
-    /// Creates the directory of an open log again if it is gone, and calls [`Log::leave_changed_files`].
+    /// Creates the directory of an open log again if it is gone, and calls [`Repair::leave_changed_files`].
     pub(crate) fn leave_changed_files(
         &self,
         now: Now,
@@ -283,7 +287,7 @@ impl Directories {
             .handle
             .restore_partition(log.dir(), partition.topic_id());
         self.report_error(directory, restored)?;
-        match log.leave_changed_files(now, changed, deleted) {
+        match log.repair().leave_changed_files(now, changed, deleted) {
             Err(StorageError::Closed) => Ok(()),
             left => self.report_open_error(directory, log.dir(), left),
         }
@@ -302,7 +306,7 @@ impl Directories {
         let (end, config, is_replicated) = (
             old.log_end_offset(),
             partition.config(),
-            old.is_replicated(),
+            old.repair().is_replicated(),
         );
         let start = OpenState {
             clean: true,
@@ -311,7 +315,7 @@ impl Directories {
             now,
         };
         let replica = ReplicaState {
-            is_tiered: old.is_tiered(),
+            is_tiered: old.tiering().is_tiered(),
             committed: if is_replicated {
                 partition.high_watermark()
             } else {
@@ -381,7 +385,7 @@ impl Directory {
     fn suspect_former_findings(&self, id: ReplicaId, log: &Log) {
         let findings = &self.scrub_state.findings;
         let own = findings.range((id, Offset::NONE)..=(id, Offset(i64::MAX)));
-        own.for_each(|(_, base)| log.suspect(*base));
+        own.for_each(|(_, base)| log.repair().suspect(*base));
     }
     /// The first segment of a sole replica that had a hole before this start, and has none now. Warns about the others.
     fn first_restored(&self, id: ReplicaId, log: &Log) -> Result<Option<Offset>, DirectoryError> {
@@ -394,7 +398,7 @@ impl Directory {
             if log.segment_base_at(base) != base {
                 continue;
             }
-            if log.is_replicated() || log.has_holes(base)? {
+            if log.repair().is_replicated() || log.repair().has_holes(base)? {
                 warn!(
                     "Segment {base} in {} had damaged or missing records at its last check. Do not switch back to Apache Kafka until \
                      'ottla health' reports no damage.",
@@ -410,8 +414,8 @@ impl Directory {
 
 /// Lets readers pass the missing records of an only replica at once, unless the bucket may have them.
 fn bridge_holes(log: &Log) {
-    if !log.is_tiered()
-        && let Err(error) = log.bridge_all()
+    if !log.tiering().is_tiered()
+        && let Err(error) = log.repair().bridge_all()
     {
         // The repair of the holes tries again.
         warn!(

@@ -137,7 +137,7 @@ impl Directories {
             let log = it.retired_log();
             // A log whose files were deleted is kept with its holes.
             if log_dir.is_online()
-                && let Ok(Some(changed)) = log.changed_files(false)
+                && let Ok(Some(changed)) = log.repair().changed_files(false)
             {
                 progress.check(self.leave_changed_files(
                     Now::default(),

@@ -13,9 +13,10 @@ use ottla_types::{
     loss::{Loss, cause},
 };
 
+use super::Losses;
 use crate::{
     context::has_metadata,
-    partitions::{HostedPartitions, Output, Partition, Truncation, output::DiskTask},
+    partitions::{Component, Output, Partition, Truncation, output::DiskTask},
 };
 
 const EVERYTHING: Range<Offset> = Offset(0)..Loss::UNKNOWN_END;
@@ -33,14 +34,14 @@ fn is_unclean(record: &PartitionRecord) -> bool {
     record.leader_recovery_state == LeaderRecoveryState::Recovering
 }
 
-impl HostedPartitions {
+impl Component<'_, Losses> {
     /// Lets the budget erase the kept replicas whose set-aside records are the evidence of no open loss.
     pub(in crate::partitions) fn review_kept_evidence(&self) {
-        let image = self.context.image();
+        let image = self.hosted.context.image();
         // The records in memory follow a published image only a moment later.
         let stored = LazyCell::new(|| Loss::all(super::keys(&image)));
-        self.directories.kept().review_holds(|id| {
-            let known = self.losses.0.lock().of(id);
+        self.hosted.directories.kept().review_holds(|id| {
+            let known = self.own.0.lock().of(id);
             !has_metadata(&image)
                 || known
                     .iter()
@@ -64,7 +65,7 @@ impl HostedPartitions {
         else {
             return None;
         };
-        let (id, log, image) = (partition.id(), partition.log(), self.context.image());
+        let (id, log, image) = (partition.id(), partition.log(), self.hosted.context.image());
         let offsets = partition.committed_from(end);
         // A leader that has copied a compacted log does not know the epochs whose batches were all removed. Its next epoch
         // still begins after their offsets, and it has no other batch in their place.
@@ -90,15 +91,16 @@ impl HostedPartitions {
         out: &mut Vec<Output>,
     ) {
         let id = partition.id();
-        let was_emptied = self.losses.0.lock().emptied.remove(&id) == Some(Emptied::Created);
+        let was_emptied = self.own.0.lock().emptied.remove(&id) == Some(Emptied::Created);
         if !partition.note_in_sync() && !was_emptied {
             return;
         }
         let elected_at = record
-            .is_led_by(self.context.node_id())
+            .is_led_by(self.hosted.context.node_id())
             .then(|| partition.log().log_end_offset());
         // A controller that compares the logs holds a clean election only if nothing is lost.
-        let may_lack_records = is_unclean(record) || !self.has_report_reader(image);
+        let may_lack_records =
+            is_unclean(record) || !self.hosted.log_reports().has_report_reader(image);
         let epoch = LeaderEpoch(record.leader_epoch.0 - 1);
         out.push(DiskTask::background(
             partition,
@@ -107,7 +109,11 @@ impl HostedPartitions {
                     if was_emptied && may_lack_records && end == Offset(0) {
                         return Some((EVERYTHING, cause::REPLICA));
                     }
-                    let short = partition.log().incomplete().filter(|it| it.is_short)?;
+                    let short = partition
+                        .log()
+                        .repair()
+                        .incomplete()
+                        .filter(|it| it.is_short)?;
                     let former_end = match short.end {
                         Some(known) if !(short.had_more && may_lack_records) => known,
                         _ => may_lack_records.then_some(Loss::UNKNOWN_END)?,
@@ -119,9 +125,9 @@ impl HostedPartitions {
                 };
                 let task = DiskTask::background(partition, move |hosted, partition, _, _| {
                     partition.forget_incomplete(elected_at);
-                    hosted.scrub_soon(partition);
+                    hosted.scrubber().scrub_soon(partition);
                 });
-                hosted.record_loss(
+                hosted.losses().record_loss(
                     now.mono,
                     partition,
                     &Loss::new(id, offsets, epoch, cause, now.wall),
@@ -136,7 +142,7 @@ impl HostedPartitions {
 
     /// Notes that a lost replica gets an empty log.
     pub(in crate::partitions) fn note_emptied(&self, id: ReplicaId) {
-        self.losses
+        self.own
             .0
             .lock()
             .emptied
@@ -155,13 +161,13 @@ impl HostedPartitions {
     ) -> bool {
         let is_empty =
             |it: &Arc<Partition>| record.leader.is_none() && it.log().log_end_offset() == Offset(0);
-        let Some(partition) = self.in_service(id).filter(is_empty) else {
+        let Some(partition) = self.hosted.in_service(id).filter(is_empty) else {
             return false;
         };
-        if record.directory_of(self.context.node_id()) == Some(LOST_LOG) {
+        if record.directory_of(self.hosted.context.node_id()) == Some(LOST_LOG) {
             self.note_emptied(id);
         }
-        let mut state = self.losses.0.lock();
+        let mut state = self.own.0.lock();
         match state
             .emptied
             .get(&id)
@@ -177,7 +183,7 @@ impl HostedPartitions {
                     &partition,
                     move |hosted, partition, now, out| {
                         let loss = Loss::new(id, EVERYTHING, epoch, cause::REPLICA, now.wall);
-                        hosted.record_loss(now.mono, partition, &loss, out);
+                        hosted.losses().record_loss(now.mono, partition, &loss, out);
                         hosted.losses.0.lock().emptied.insert(id, Emptied::Recorded);
                     },
                 ));

@@ -13,22 +13,21 @@ use ottla_types::{
 };
 use tracing::{debug, info};
 
+use super::Losses;
 use crate::{
-    partitions::{
-        CleaningFault, HostedPartitions, Output, Partition, output::DiskTask, scrub::without,
-    },
+    partitions::{CleaningFault, Component, Output, Partition, output::DiskTask, scrub::without},
     support::with_causes,
 };
 
 const READ_BYTES: usize = 1 << 20;
 
-impl HostedPartitions {
+impl Component<'_, Losses> {
     /// Has each replica read the lost offsets at which it knows no damage, unless it has read the same ones before.
     pub(super) fn search_returned(&self, out: &mut Vec<Output>) {
-        let ids = self.losses.0.lock().partitions();
-        let hosted = ids.into_iter().filter_map(|id| self.in_service(id));
+        let ids = self.own.0.lock().partitions();
+        let hosted = ids.into_iter().filter_map(|id| self.hosted.in_service(id));
         let mut found = Vec::new();
-        for partition in hosted.filter(|it| it.log().suspect_segment().is_none()) {
+        for partition in hosted.filter(|it| it.log().repair().suspect_segment().is_none()) {
             for loss in self
                 .recorded_holes(&partition)
                 .into_iter()
@@ -38,7 +37,7 @@ impl HostedPartitions {
                 found.push((state, loss, partition.clone()));
             }
         }
-        let mut state = self.losses.0.lock();
+        let mut state = self.own.0.lock();
         let before: BTreeMap<_, _> = std::mem::take(&mut state.searched);
         for (ranges, loss, partition) in found {
             let is_new = !ranges.0.is_empty() && before.get(&loss) != Some(&ranges);
@@ -47,7 +46,8 @@ impl HostedPartitions {
                 out.push(DiskTask::background(
                     &partition,
                     move |hosted, partition, now, out| {
-                        if let Err(error) = hosted.review_loss(now, partition, &loss, out) {
+                        if let Err(error) = hosted.losses().review_loss(now, partition, &loss, out)
+                        {
                             debug!(
                                 "Cannot look for the lost records of {} yet: {}",
                                 partition.name(),
@@ -55,7 +55,7 @@ impl HostedPartitions {
                             );
                             hosted.losses.0.lock().searched.remove(&loss);
                         }
-                        hosted.check_suspects(now.mono, partition, out);
+                        hosted.scrubber().check_suspects(now.mono, partition, out);
                     },
                 ));
             }
@@ -73,12 +73,15 @@ impl HostedPartitions {
         let (log, mut returned) = (partition.log(), Vec::new());
         for range in undamaged(partition, loss) {
             let parts = readable(&log, &range).map_err(CleanError::from)?;
-            let is_copied =
-                parts.is_empty() && log.is_replicated() && loss.end <= log.log_end_offset();
+            let is_copied = parts.is_empty()
+                && log.repair().is_replicated()
+                && loss.end <= log.log_end_offset();
             if is_copied && loss.cause == cause::MISSING {
                 let base = log.segment_base_at(range.start);
-                self.rewrite_segment(partition, base, || log.make_hole(now, range))?;
-                self.note_damage(now.mono, partition, out);
+                self.hosted
+                    .cleaning()
+                    .rewrite_segment(partition, base, || log.repair().make_hole(now, range))?;
+                self.hosted.scrubber().note_damage(now.mono, partition, out);
             }
             returned.extend(parts);
         }
@@ -97,7 +100,7 @@ impl HostedPartitions {
         returned: &[Range<Offset>],
         out: &mut Vec<Output>,
     ) {
-        let mut state = self.losses.0.lock();
+        let mut state = self.own.0.lock();
         if !returned.is_empty() && state.of(loss.id).contains(loss) {
             let rest = without(&[loss.offsets()], returned);
             let part = if rest.is_empty() { "all" } else { "some" };
@@ -119,7 +122,7 @@ impl HostedPartitions {
             }
             state.advance(now, out);
             drop(state);
-            self.observer.records_returned(partition, out);
+            self.hosted.observer.records_returned(partition, out);
         }
     }
 }
@@ -127,8 +130,13 @@ impl HostedPartitions {
 /// The offsets of `loss` that are in the local log, and in none of its known holes.
 fn undamaged(partition: &Partition, loss: &Loss) -> Vec<Range<Offset>> {
     let log = partition.log();
-    let local = loss.start.max(log.local_start_offset())..loss.end.min(log.log_end_offset());
-    let holes = log.damaged_segments().into_iter().flat_map(|it| it.holes);
+    let local =
+        loss.start.max(log.tiering().local_start_offset())..loss.end.min(log.log_end_offset());
+    let holes = log
+        .repair()
+        .damaged_segments()
+        .into_iter()
+        .flat_map(|it| it.holes);
     without(&[local], &Vec::from_iter(holes))
 }
 
@@ -136,7 +144,7 @@ fn undamaged(partition: &Partition, loss: &Loss) -> Vec<Range<Offset>> {
 fn readable(log: &Log, range: &Range<Offset>) -> Result<Vec<Range<Offset>>, StorageError> {
     let (mut parts, mut has_batch, mut next) = (Vec::new(), false, range.start);
     while next < range.end {
-        let patch = log.read_intact(next, READ_BYTES)?;
+        let patch = log.repair().read_intact(next, READ_BYTES)?;
         if patch.offsets.end <= next {
             break;
         }
@@ -144,7 +152,8 @@ fn readable(log: &Log, range: &Range<Offset>) -> Result<Vec<Range<Offset>>, Stor
         // A follower may have markers that its leader has sent in the place of the lost records.
         has_batch |= batches.any(|it| {
             let is_marker = matches!(&it, AnyBatch::V2(it) if it.is_control());
-            range.contains(&it.header().last_offset()) && !(is_marker && log.is_replicated())
+            range.contains(&it.header().last_offset())
+                && !(is_marker && log.repair().is_replicated())
         });
         next = patch.offsets.end;
         parts.push(patch.offsets.start..next.min(range.end));

@@ -6,26 +6,30 @@ use ottla_storage::StorageError;
 use ottla_types::Now;
 use tracing::warn;
 
+use super::Losses;
 use crate::{
-    partitions::{HostedPartitions, Output, Partition, output::DiskTask},
+    partitions::{Component, Output, Partition, output::DiskTask},
     support::with_causes,
 };
 
-impl HostedPartitions {
+impl Component<'_, Losses> {
     /// Applies the topic's retention to the files, and lists the spare ones for the budget. Waits for the disk.
     pub(in crate::partitions) fn expire_set_aside(&self, now: Now, partition: &Partition) {
         let (id, log) = (partition.id(), partition.log());
-        if !log.has_set_aside() || self.awaits_record(now.mono, id) {
+        if !log.repair().has_set_aside() || self.awaits_record(now.mono, id) {
             return;
         }
-        let losses = self.losses.0.lock().of(id);
+        let losses = self.own.0.lock().of(id);
         // At the time 0 no file is old, so only the log start removes files.
-        let now = if self.may_delete() {
+        let now = if self.hosted.rollbacks().may_delete() {
             now
         } else {
             Now::default()
         };
-        let spare = match log.expire_set_aside(now, partition.high_watermark(), &losses) {
+        let spare = match log
+            .repair()
+            .expire_set_aside(now, partition.high_watermark(), &losses)
+        {
             Ok(spare) => spare,
             Err(StorageError::Closed | StorageError::Latched(_)) => Vec::new(),
             Err(error) => {
@@ -38,7 +42,7 @@ impl HostedPartitions {
             }
         };
         // A new loss empties the list under this lock.
-        let state = self.losses.0.lock();
+        let state = self.own.0.lock();
         if state.of(id) == losses {
             partition.list_spare_files(&log, &spare);
         }
@@ -46,7 +50,7 @@ impl HostedPartitions {
 
     /// Whether the partition has a loss that is not acknowledged, so that none of its set-aside files is spare.
     pub(in crate::partitions) fn has_open_loss(&self, partition: &Partition) -> bool {
-        let losses = self.losses.0.lock().of(partition.id());
+        let losses = self.own.0.lock().of(partition.id());
         losses.iter().any(|it| it.is_open())
     }
 
@@ -55,19 +59,21 @@ impl HostedPartitions {
         &self,
         partition: &Partition,
     ) -> bool {
-        let losses = self.losses.0.lock().of(partition.id());
+        let losses = self.own.0.lock().of(partition.id());
         !losses.is_empty() && losses.iter().all(|it| !it.is_open())
     }
+}
 
-    /// Orders [`Self::expire_set_aside`] ahead of the next retention check.
+impl Losses {
+    /// Orders `expire_set_aside` ahead of the next retention check.
     pub(in crate::partitions) fn expire_set_aside_soon(
         partition: &Arc<Partition>,
         out: &mut Vec<Output>,
     ) {
-        if partition.log().has_set_aside() {
+        if partition.log().repair().has_set_aside() {
             out.push(DiskTask::optional(
                 partition,
-                |hosted, partition, now, _| hosted.expire_set_aside(now, partition),
+                |hosted, partition, now, _| hosted.losses().expire_set_aside(now, partition),
             ));
         }
     }

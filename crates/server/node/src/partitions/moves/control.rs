@@ -11,11 +11,11 @@ use ottla_types::{ErrorCode, TopicPartition, Uuid, text::Quoted};
 use parking_lot::Mutex;
 use tracing::warn;
 
-use super::{LOGGER, Move};
+use super::{LOGGER, Move, Moves};
 use crate::{
     admission::{Admitted, TopicKey},
     partitions::{
-        HostedPartitions,
+        Component,
         directories::{Directory, DirectoryError},
         output::Output,
         partition::Partition,
@@ -27,7 +27,7 @@ use crate::{
 /// digits and `-future`.
 const MAX_NAME_LEN: usize = 255 - 1 - 32 - 7;
 
-impl HostedPartitions {
+impl Component<'_, Moves> {
     /// Starts a move of a partition into the log directory at `path`, or stores the choice if the partition does
     /// not exist here yet. Returns the error code of AlterReplicaLogDirs.
     pub(crate) fn alter_log_dir(
@@ -36,7 +36,7 @@ impl HostedPartitions {
         path: &str,
         out: &mut Vec<Output>,
     ) -> ErrorCode {
-        let directories = &self.directories;
+        let directories = &self.hosted.directories;
         // The name of the `-future` directory would be too long.
         if name.to_string().len() > MAX_NAME_LEN {
             return ErrorCode::INVALID_TOPIC_EXCEPTION;
@@ -58,7 +58,7 @@ impl HostedPartitions {
             return ErrorCode::INVALID_REPLICA_ASSIGNMENT;
         }
         let topic = name.with(TopicKey::Name(&name.topic));
-        let partition = match self.replica(topic, name.partition.0) {
+        let partition = match self.hosted.replica(topic, name.partition.0) {
             Ok(partition) => partition,
             Err(missing) if missing.error_code == ErrorCode::KAFKA_STORAGE_ERROR => {
                 return missing.error_code;
@@ -92,10 +92,10 @@ impl HostedPartitions {
     /// The current moves, with the ids of their destination directories.
     pub(crate) fn moves_to_show(&self) -> Vec<(Uuid, Arc<Move>)> {
         let with_directory = |moving: Arc<Move>| {
-            let log_dir = self.directories.at(moving.dir_index).ok()?;
+            let log_dir = self.hosted.directories.at(moving.dir_index).ok()?;
             Some((log_dir.id(), moving))
         };
-        self.moves
+        self.own
             .all()
             .into_iter()
             .filter_map(with_directory)
@@ -108,14 +108,14 @@ impl HostedPartitions {
         dir_index: usize,
         out: &mut Vec<Output>,
     ) -> Result<(), DirectoryError> {
-        if let Some(moving) = self.moves.of(partition) {
+        if let Some(moving) = self.own.of(partition) {
             if moving.dir_index == dir_index {
                 return Ok(());
             }
             self.cancel_move(&moving, out);
             self.delete_copy_unless_stepping(&moving);
         }
-        let directories = &self.directories;
+        let directories = &self.hosted.directories;
         if directories.at(dir_index)?.id() == partition.directory() {
             return Ok(());
         }
@@ -139,7 +139,7 @@ impl HostedPartitions {
         directory: PartitionDirectory,
         out: &mut Vec<Output>,
     ) {
-        self.moves.add(Move {
+        self.own.add(Move {
             partition: Arc::clone(partition),
             dir_index,
             directory,
@@ -158,12 +158,17 @@ impl HostedPartitions {
         topic: &Topic,
         partition: &Partition,
     ) -> Result<Option<(usize, PartitionDirectory)>, DirectoryError> {
-        let found = self.directories.resume_future(&partition.name(), topic)?;
+        let found = self
+            .hosted
+            .directories
+            .resume_future(&partition.name(), topic)?;
         let Some((dir_index, directory)) = found else {
             return Ok(None);
         };
-        if self.directories.at(dir_index)?.id() == partition.directory() {
-            self.directories.abandon_future(dir_index, &directory)?;
+        if self.hosted.directories.at(dir_index)?.id() == partition.directory() {
+            self.hosted
+                .directories
+                .abandon_future(dir_index, &directory)?;
             return Ok(None);
         }
         Ok(Some((dir_index, directory)))
@@ -174,8 +179,8 @@ impl HostedPartitions {
         &self,
         partition: &Partition,
     ) -> Option<Uuid> {
-        let moving = self.moves.of(partition)?;
-        let destination = self.directories.all().get(moving.dir_index)?;
+        let moving = self.own.of(partition)?;
+        let destination = self.hosted.directories.all().get(moving.dir_index)?;
         moving
             .is_reported
             .load(Ordering::Acquire)
@@ -189,37 +194,43 @@ impl HostedPartitions {
         partition: &Partition,
         out: &mut Vec<Output>,
     ) {
-        if let Some(moving) = self.moves.of(partition) {
+        if let Some(moving) = self.own.of(partition) {
             self.cancel_move(&moving, out);
-            let log_dir = self.directories.at(moving.dir_index).map(Directory::id);
-            self.moves.cancelled.lock().push(moving);
+            let log_dir = self
+                .hosted
+                .directories
+                .at(moving.dir_index)
+                .map(Directory::id);
+            self.own.cancelled.lock().push(moving);
             out.extend(log_dir.map(Output::RemovePartitions));
         }
     }
 
     /// Deletes the copies in one log directory that were left by moves of deleted topics.
     pub(in crate::partitions) fn delete_cancelled_copies(&self, directory: Uuid) {
-        let log_dir = |moving: &Move| self.directories.at(moving.dir_index).map(Directory::id);
+        let log_dir = |moving: &Move| {
+            self.hosted
+                .directories
+                .at(moving.dir_index)
+                .map(Directory::id)
+        };
         let is_here = |moving: &mut Arc<Move>| log_dir(moving).is_ok_and(|id| id == directory);
-        let cancelled: Vec<_> = self
-            .moves
-            .cancelled
-            .lock()
-            .extract_if(.., is_here)
-            .collect();
+        let cancelled: Vec<_> = self.own.cancelled.lock().extract_if(.., is_here).collect();
         for moving in cancelled {
             self.delete_copy_unless_stepping(&moving);
         }
     }
 
     fn cancel_move(&self, moving: &Move, out: &mut Vec<Output>) {
-        self.moves.remove(moving.id());
+        self.own.remove(moving.id());
         if moving.is_over.swap(true, Ordering::AcqRel) {
             return;
         }
         if moving.is_reported.load(Ordering::Acquire) && !moving.partition.is_retired() {
             // The destination was reported to the controller: report the current directory again.
-            self.review_directory(&moving.partition, out);
+            self.hosted
+                .assignments()
+                .review_directory(&moving.partition, out);
         }
         moving.must_delete_copy.store(true, Ordering::Release);
     }
@@ -241,6 +252,7 @@ impl HostedPartitions {
                 .take()
                 .map_or(Ok(()), |log| log.abandon());
             let deleted = self
+                .hosted
                 .directories
                 .abandon_future(moving.dir_index, &moving.directory);
             if let Err(error) = closed.map_err(DirectoryError::from).and(deleted) {

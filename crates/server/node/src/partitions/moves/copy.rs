@@ -16,14 +16,14 @@ pub(super) fn catch_up(
     epoch: LeaderEpoch,
 ) -> Result<u64, MoveFault> {
     let (start, end) = (from.log_start_offset(), from.log_end_offset());
-    to.set_tiered(from.is_tiered());
+    to.tiering().set_tiered(from.tiering().is_tiered());
     if to.log_end_offset() > end {
         to.truncate_to(now, end)?;
     }
-    let is_behind = to.log_end_offset() < from.local_start_offset();
+    let is_behind = to.log_end_offset() < from.tiering().local_start_offset();
     if is_behind || has_diverged(from, to) || lacks_history(from, to) {
-        if from.local_start_offset() > start {
-            to.restart_like(now, from)?;
+        if from.tiering().local_start_offset() > start {
+            to.tiering().restart_like(now, from)?;
         } else {
             to.truncate_fully_and_start_at(now, start)?;
         }
@@ -72,5 +72,5 @@ pub(super) fn has_diverged(log: &Log, copy: &Log) -> bool {
 /// Whether `copy` starts after a tiered `log`, so that it would hide remote records.
 pub(super) fn lacks_history(log: &Log, copy: &Log) -> bool {
     // The start of the log may rise meanwhile, so it is read last.
-    log.is_tiered() && copy.log_start_offset() > log.log_start_offset()
+    log.tiering().is_tiered() && copy.log_start_offset() > log.log_start_offset()
 }

@@ -5,18 +5,17 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
-use crate::partitions::partition::Claim;
+use crate::partitions::{Component, partition::Claim};
 use ottla_storage::{AppendError, Fault, Log, StorageError};
 use ottla_types::{Now, Saturate, Uuid};
 use tracing::warn;
 
 use super::{
-    Id, LOGGER, Move, MoveFault, MoveStep,
+    Id, LOGGER, Move, MoveFault, MoveStep, Moves,
     copy::{catch_up, has_diverged, lacks_history},
 };
 use crate::{
     partitions::{
-        HostedPartitions,
         directories::{CaughtUpCopy, DirectoryError},
         output::Output,
         partition::Partition,
@@ -27,10 +26,10 @@ use crate::{
 /// A copy is written back whenever it passes a multiple of this size, so that its final sync delays no commits.
 const WRITEBACK_BYTES: u64 = 8 << 20;
 
-impl HostedPartitions {
+impl Component<'_, Moves> {
     /// Implements [`Node::take_move`](crate::Node::take_move).
     pub(crate) fn take_move(&self) -> Option<Arc<Move>> {
-        let mut state = self.moves.state.lock();
+        let mut state = self.own.state.lock();
         let is_free = |id: &&Id| !state.taken.contains(*id);
         let after = state.all.keys().filter(|id| Some(**id) > state.last);
         let next = after.chain(state.all.keys()).find(is_free).copied()?;
@@ -41,7 +40,7 @@ impl HostedPartitions {
 
     /// Implements [`Node::put_back_move`](crate::Node::put_back_move).
     pub(crate) fn put_back_move(&self, moving: &Move) {
-        self.moves.state.lock().taken.remove(&moving.id());
+        self.own.state.lock().taken.remove(&moving.id());
     }
 
     /// Implements [`Node::step_move`](crate::Node::step_move).
@@ -58,12 +57,12 @@ impl HostedPartitions {
         self.delete_copy_if_cancelled(moving);
         match stepped {
             Ok(MoveStep::Done) => {
-                self.moves.end(moving);
+                self.own.end(moving);
                 Ok(MoveStep::Done)
             }
             // A log whose sync has failed stays out of service when there is space again.
             Err(fault) if fault.is_no_space() && !moving.has_broken_log() => {
-                let destination = self.directories.at(moving.dir_index)?;
+                let destination = self.hosted.directories.at(moving.dir_index)?;
                 let is_full =
                     |it: Fault| it.is_no_space() && it.path().starts_with(destination.path());
                 if matches!(fault, MoveFault::Append(_)) || is_full(fault.cause()) {
@@ -75,14 +74,14 @@ impl HostedPartitions {
             Err(_) if moving.is_over.load(Ordering::Acquire) => Ok(MoveStep::Done),
             Err(fault) => {
                 moving.is_over.store(true, Ordering::Release);
-                self.moves.end(moving);
+                self.own.end(moving);
                 let copy = moving.copy.lock().clone();
                 if let Some(broken) = copy.as_ref().and_then(|log| log.fault())
-                    && let Ok(log_dir) = self.directories.at(moving.dir_index)
+                    && let Ok(log_dir) = self.hosted.directories.at(moving.dir_index)
                 {
-                    self.directories.report(log_dir.id(), broken);
+                    self.hosted.directories.report(log_dir.id(), broken);
                 }
-                self.review_failed_log(&moving.partition, out);
+                self.hosted.review_failed_log(&moving.partition, out);
                 Err(fault)
             }
             stepped => stepped,
@@ -103,7 +102,7 @@ impl HostedPartitions {
         if let Some(fault) = current.fault() {
             return Err(StorageError::Latched(fault.clone()).into());
         }
-        let space = self.directories.at(moving.dir_index)?.space();
+        let space = self.hosted.directories.at(moving.dir_index)?.space();
         if space
             .admit(super::copy::CHUNK.saturate(), || (Claim::Producer, true))
             .is_err()
@@ -113,10 +112,12 @@ impl HostedPartitions {
         let copy = self.copy_of(now, moving)?;
         let copied = catch_up(now, &current, &copy, partition.leader_epoch());
         if matches!(copied, Err(MoveFault::Append(AppendError::Corrupt(_)))) {
-            current.suspect(copy.log_end_offset());
+            current.repair().suspect(copy.log_end_offset());
         }
-        let awaits_repair =
-            || current.suspect_segment().is_some() || !current.damaged_segments().is_empty();
+        let awaits_repair = || {
+            current.repair().suspect_segment().is_some()
+                || !current.repair().damaged_segments().is_empty()
+        };
         if copied.is_err() && copy.fault().is_none() && awaits_repair() {
             return Ok(MoveStep::Waiting);
         }
@@ -133,17 +134,18 @@ impl HostedPartitions {
         }
         drop(current);
         copy.flush()?;
-        let destination = self.directories.at(moving.dir_index)?.id();
+        let destination = self.hosted.directories.at(moving.dir_index)?.id();
         moving.is_reported.store(true, Ordering::Release);
         let has_directories = self
+            .hosted
             .context
             .image()
             .features()
             .metadata_version()
             .has_directories();
         if has_directories && self.assigned(partition) != Some(destination) {
-            self.assignments.review([moving.id()]);
-            self.send_assignments(now.mono, out);
+            self.hosted.assignments.review([moving.id()]);
+            self.hosted.assignments().send_assignments(now.mono, out);
             return Ok(MoveStep::Waiting);
         }
         let is_moved = self.replace_log(now, moving, &copy, out)?;
@@ -158,20 +160,23 @@ impl HostedPartitions {
         if let Some(log) = &*moving.copy.lock() {
             return Ok(Arc::clone(log));
         }
-        let config = self.directories.log_config(&moving.partition.config());
-        let directories = &self.directories;
-        let kind = (config, moving.partition.log().is_tiered());
+        let config = self
+            .hosted
+            .directories
+            .log_config(&moving.partition.config());
+        let directories = &self.hosted.directories;
+        let kind = (config, moving.partition.log().tiering().is_tiered());
         let log = directories.open_future(now, moving.dir_index, &moving.directory, kind)?;
         Ok(Arc::clone(moving.copy.lock().insert(Arc::new(log))))
     }
 
     /// The log directory that the metadata assigns to this node's replica.
     fn assigned(&self, partition: &Partition) -> Option<Uuid> {
-        let image = self.context.image();
+        let image = self.hosted.context.image();
         let topic = image.topics().by_id(partition.topic_id())?;
         topic
             .partition(partition.index())?
-            .directory_of(self.context.node_id())
+            .directory_of(self.hosted.context.node_id())
     }
 
     /// Replaces the partition's log by the copy. Returns false if records were appended since the copy caught up.
@@ -184,9 +189,9 @@ impl HostedPartitions {
     ) -> Result<bool, MoveFault> {
         let partition = &moving.partition;
         let old = partition.directory();
-        let first_dirty = self.directories.first_dirty(partition);
+        let first_dirty = self.hosted.directories.first_dirty(partition);
         let path = partition.log().dir().to_owned();
-        let config = self.directories.log_config(&partition.config());
+        let config = self.hosted.directories.log_config(&partition.config());
         let is_renamed = AtomicBool::new(false);
         let outcome: Result<bool, MoveFault> =
             partition.replace_log(now, out, |current, install| {
@@ -206,23 +211,30 @@ impl HostedPartitions {
                 let caught_up = CaughtUpCopy {
                     directory: &moving.directory,
                     log_start: current.log_start_offset().max(copy.log_start_offset()),
-                    is_tiered: current.is_tiered(),
+                    is_tiered: current.tiering().is_tiered(),
                     end: copy.close_clean()?,
                     high_watermark: partition.high_watermark(),
                     is_renamed: &is_renamed,
                 };
-                self.directories
-                    .promote(now, moving.dir_index, &caught_up, config, install)?;
+                self.hosted.directories.promote(
+                    now,
+                    moving.dir_index,
+                    &caught_up,
+                    config,
+                    install,
+                )?;
                 Ok(true)
             });
         match outcome {
             Ok(false) => Ok(false),
             Ok(true) => {
-                self.synced(now, partition, partition.log().durable_end_offset(), out);
+                self.hosted
+                    .synced(now, partition, partition.log().durable_end_offset(), out);
                 // Each log directory has its own fetchers.
-                self.note_followed(partition, out);
+                self.hosted.fetcher_routes().note_followed(partition, out);
                 let removed =
-                    self.directories
+                    self.hosted
+                        .directories
                         .remove_old_replica(partition, old, &path, first_dirty);
                 if let Err(error) = removed {
                     // The next start finds two replicas, and marks the old one as a stray.
@@ -233,7 +245,7 @@ impl HostedPartitions {
                         with_causes(&error)
                     );
                 }
-                self.process_disk_failures(out);
+                self.hosted.process_disk_failures(out);
                 Ok(true)
             }
             Err(fault) => {

@@ -13,7 +13,7 @@ use crate::{partitions::Output, support::with_causes};
 impl Partition {
     /// Sets the condition of a log that was just opened.
     pub(crate) fn note_opened(&self, has_crashed: bool) {
-        self.progress.lock().condition = match self.log().incomplete() {
+        self.progress.lock().condition = match self.log().repair().incomplete() {
             Some(incomplete) if incomplete.is_short => LogCondition::Short,
             Some(_) => LogCondition::Unproven,
             None if has_crashed => LogCondition::Recovered,
@@ -32,8 +32,8 @@ impl Partition {
     /// Removes the mark of an incomplete log. `elected_at` is its end if it has become the leader. Waits for the disk.
     pub(crate) fn forget_incomplete(&self, elected_at: Option<Offset>) {
         let log = self.log();
-        let given_up = elected_at.map_or(Ok(()), |end| log.give_up_quarantined(end));
-        match given_up.and_then(|()| log.set_incomplete(None)) {
+        let given_up = elected_at.map_or(Ok(()), |end| log.repair().give_up_quarantined(end));
+        match given_up.and_then(|()| log.repair().set_incomplete(None)) {
             Ok(()) | Err(StorageError::Closed | StorageError::Latched(_)) => {}
             Err(error) => warn!(
                 "The next start will take {} for incomplete: {}",
@@ -73,7 +73,7 @@ impl Partition {
     /// damage, so it leaves out all unsynced ones.
     pub(crate) fn checkpointed_high_watermark(&self) -> Offset {
         let (committed, durable) = (self.high_watermark(), self.log().durable_end_offset());
-        if !self.log().is_replicated() {
+        if !self.log().repair().is_replicated() {
             return committed.min(durable);
         }
         let commits_alone = durable < committed
@@ -96,6 +96,7 @@ impl Partition {
             .follower()
             .filter(|it| is_short && it.leader() == BrokerId::NONE)?;
         self.log()
+            .repair()
             .incomplete()?
             .end
             .map(|_| follower.leader_epoch())
@@ -128,9 +129,11 @@ impl Partition {
         let (log, Some(epoch)) = (self.log(), self.salvage_epoch()) else {
             return Ok(());
         };
-        log.salvage(|records| self.append_salvaged(now, epoch, records, out))?;
+        log.repair()
+            .salvage(|records| self.append_salvaged(now, epoch, records, out))?;
         let end = log.flush()?;
         let reached = log
+            .repair()
             .incomplete()
             .filter(|it| it.end.is_some_and(|former| former <= end));
         let Some(former) = reached.filter(|_| self.salvage_epoch() == Some(epoch)) else {
@@ -143,7 +146,7 @@ impl Partition {
         } else {
             (None, LogCondition::Recovered)
         };
-        log.set_incomplete(rest)?;
+        log.repair().set_incomplete(rest)?;
         let mut progress = self.progress.lock();
         progress.condition = progress.condition.min(condition);
         info!(

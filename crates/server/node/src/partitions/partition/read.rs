@@ -269,16 +269,19 @@ impl Partition {
             ));
         }
         let _request = log.begin_request()?;
-        let read = log.read_intact(offset, max_bytes).and_then(|patch| {
-            let aborted = match log.config().compact {
-                true if patch.offsets.end > log.log_end_offset() => {
-                    log.quarantined_aborts(&patch.offsets)?
-                }
-                false if !log.is_tiered() => Some(Vec::new()),
-                _ => Some(log.aborted_transactions(patch.offsets.start, patch.offsets.end)?),
-            };
-            Ok(aborted.map(|it| (patch, it)))
-        });
+        let read = log
+            .repair()
+            .read_intact(offset, max_bytes)
+            .and_then(|patch| {
+                let aborted = match log.config().compact {
+                    true if patch.offsets.end > log.log_end_offset() => {
+                        log.repair().quarantined_aborts(&patch.offsets)?
+                    }
+                    false if !log.tiering().is_tiered() => Some(Vec::new()),
+                    _ => Some(log.aborted_transactions(patch.offsets.start, patch.offsets.end)?),
+                };
+                Ok(aborted.map(|it| (patch, it)))
+            });
         read.map_err(|error| self.storage_failed(&error))?
             .ok_or(ErrorCode::CORRUPT_MESSAGE)
     }
@@ -299,7 +302,7 @@ impl Partition {
 
     /// The error code for a read at `offset`, which may have failed at a later hole: after a gap, or in search of a marker.
     fn failed_at(&self, offset: Offset, error: &StorageError) -> ErrorCode {
-        let segments = self.log().damaged_segments().into_iter();
+        let segments = self.log().repair().damaged_segments().into_iter();
         let failed = segments.filter(|it| Some(it.base()) == error.damaged_segment());
         let hole = failed.flat_map(|it| it.holes).find(|it| it.end > offset);
         match self.is_lost(hole.map_or(offset, |it| it.start.max(offset))) {
@@ -340,7 +343,7 @@ impl Partition {
     /// Logs the cause of a failed read, unless the damage is known. Returns the error for the client.
     fn read_failed(&self, error: &(dyn std::error::Error + 'static), code: ErrorCode) -> ErrorCode {
         let log = self.log();
-        if log.damaged_segments().is_empty() {
+        if log.repair().damaged_segments().is_empty() {
             tracing::error!(
                 "Cannot read partition {}: {}. The segment is checked for damage.",
                 self.name(),
@@ -366,7 +369,9 @@ impl Partition {
 
     /// Whether damage of the log may end by itself: another copy may have the records, or their loss is acknowledged.
     fn may_become_readable(&self, log: &Log) -> bool {
-        log.is_replicated() || log.is_tiered() || self.progress.lock().is_giving_up
+        log.repair().is_replicated()
+            || log.tiering().is_tiered()
+            || self.progress.lock().is_giving_up
     }
 
     /// Fails while a topic that a repartition has sealed may still commit records. The repartition copies up to the end
@@ -420,7 +425,7 @@ impl Partition {
         match query {
             OffsetQuery::Latest => Ok(bare(end, self.leader_epoch())),
             OffsetQuery::Earliest => Ok(start_at(self.log().log_start_offset())),
-            OffsetQuery::EarliestLocal => Ok(start_at(self.log().local_start_offset())),
+            OffsetQuery::EarliestLocal => Ok(start_at(self.log().tiering().local_start_offset())),
             OffsetQuery::LatestTiered | OffsetQuery::PendingUpload => Ok(nothing),
             OffsetQuery::MaxTimestamp => Ok(self
                 .log()

@@ -56,7 +56,7 @@ impl Partition {
         let (mut found, mut position) = (Vec::new(), 0);
         let mut decompressor = Decompressor::new();
         let corrupt = |error: BatchError| {
-            self.log().suspect(offset);
+            self.log().repair().suspect(offset);
             warn!(
                 "A share group cannot read {} at offset {offset}: {error}",
                 self.name()

@@ -18,7 +18,12 @@ impl Partition {
     ) -> Result<(), ProduceRefusal> {
         let log = self.log();
         let mut is_same = None;
-        if earlier.first_offset >= log.local_start_offset().max(log.log_start_offset()) {
+        if earlier.first_offset
+            >= log
+                .tiering()
+                .local_start_offset()
+                .max(log.log_start_offset())
+        {
             let stored = log.read(earlier.first_offset, 1, log.log_end_offset(), true);
             let stored =
                 stored.map_err(|_| ProduceRefusal::bare(ErrorCode::KAFKA_STORAGE_ERROR))?;

@@ -44,7 +44,8 @@ impl Partition {
 
     /// Whether the log is tiered, and the checkpoint file may not show that.
     pub(crate) fn lacks_tiered_entry(&self) -> bool {
-        self.log().is_tiered() && !self.stored_start.has_tiered_entry.load(Ordering::SeqCst)
+        self.log().tiering().is_tiered()
+            && !self.stored_start.has_tiered_entry.load(Ordering::SeqCst)
     }
 
     pub(crate) fn note_tiered_entry(&self, has_entry: bool) {

@@ -55,14 +55,14 @@ impl Partition {
     /// Keeps a log tiered whose topic is not, if it starts before its first segment. Otherwise turns tiering off.
     pub(in crate::partitions) fn hold_remote_start(&self) {
         let (mut holds, log) = (self.holds_remote_start.lock(), self.log());
-        *holds = log.log_start_offset() < log.local_start_offset();
+        *holds = log.log_start_offset() < log.tiering().local_start_offset();
         self.set_tiered(*holds);
     }
 
     /// Makes the log of a follower tiered although its topic is not, since its leader holds a remote start.
     pub(in crate::partitions) fn share_remote_start(&self) {
         let mut holds = self.holds_remote_start.lock();
-        if !self.log().is_tiered() {
+        if !self.log().tiering().is_tiered() {
             *holds = true;
             self.set_tiered(true);
         }
@@ -87,7 +87,7 @@ impl Partition {
         }
         loop {
             let log = self.log();
-            log.set_tiered(is_tiered);
+            log.tiering().set_tiered(is_tiered);
             if log.is(&self.log()) {
                 return;
             }
@@ -97,7 +97,7 @@ impl Partition {
     /// Whether an offset is in the log, but not on this broker's disk.
     pub(crate) fn is_remote(&self, offset: Offset) -> bool {
         let log = self.log();
-        offset < log.local_start_offset() && offset >= log.log_start_offset()
+        offset < log.tiering().local_start_offset() && offset >= log.log_start_offset()
     }
 
     /// The aborted transactions between two offsets whose markers are local.
@@ -135,7 +135,7 @@ impl Partition {
             Ok(slice) => slice,
             Err(ReadError::OutOfRange { .. }) => return Ok(None),
             // The upload was verified, and may be the only intact copy.
-            Err(_) if !log.damaged_segments().is_empty() => return Ok(None),
+            Err(_) if !log.repair().damaged_segments().is_empty() => return Ok(None),
             Err(error) => return Err(self.code_of(&error)),
         };
         let Some(Ok(AnyBatch::V2(batch))) = any_batches(&slice.data).next() else {
@@ -176,7 +176,9 @@ impl Partition {
             })?;
         }
         let start = self.log().log_start_offset();
-        if start >= self.log().local_start_offset() && self.log().epoch_at(start).is_none() {
+        if start >= self.log().tiering().local_start_offset()
+            && self.log().epoch_at(start).is_none()
+        {
             self.with_append_lock(now, out, |_| self.skip_offsets_without_epoch(start))?;
         }
         let (log, high_watermark) = (self.log(), self.high_watermark());
@@ -196,11 +198,15 @@ impl Partition {
             let is_valid = |(end, epoch): &(Offset, _)| log.epoch_at(end.plus(-1)) == Some(*epoch);
             let end = work.confirmed.filter(is_valid).map_or(Offset(0), |it| it.0);
             let (ms, bytes) = (tiering.local_retention_ms, tiering.local_retention_bytes);
-            log.apply_local_retention(now, high_watermark, LocalRetention::new(ms, bytes, end))?;
+            log.tiering().apply_local_retention(
+                now,
+                high_watermark,
+                LocalRetention::new(ms, bytes, end),
+            )?;
         }
         log.delete_pending(now)?;
         log.complete_list()?;
-        log.segment_summaries()
+        log.tiering().segment_summaries()
     }
 
     /// Raises the log start to the first leader epoch if no record lies before it, as in the copy of a compacted log.
@@ -233,8 +239,8 @@ impl Partition {
     ) -> Result<Option<SealedSegment>, StorageError> {
         let log = self.log();
         // The local copies are deleted after the upload, so damage must not get into the bucket.
-        log.verify_segment(base)?;
-        let sealed = log.seal_segment(base);
+        log.repair().verify_segment(base)?;
+        let sealed = log.tiering().seal_segment(base);
         self.note_failure(sealed, out)
     }
 
@@ -279,12 +285,17 @@ impl Partition {
         self.check_in_service().map_err(CopyError::Unavailable)?;
         let log = self.log();
         let is_current = !self.is_led() && self.leader_epoch() == state.leader_epoch;
-        if !is_current || !log.is_tiered() || log.log_end_offset() >= state.offset {
+        if !is_current || !log.tiering().is_tiered() || log.log_end_offset() >= state.offset {
             return Ok(false);
         }
         let (epochs, snapshot) = (state.leader_epochs, state.producer_snapshot);
-        let restarted =
-            log.restart_after_remote(now, state.log_start, state.offset, epochs, snapshot);
+        let restarted = log.tiering().restart_after_remote(
+            now,
+            state.log_start,
+            state.offset,
+            epochs,
+            snapshot,
+        );
         if let Err(RestartError::Storage(error)) = &restarted {
             self.note_storage_error(error);
         }

@@ -11,9 +11,9 @@ use ottla_types::{
 };
 use tracing::{error, info, warn};
 
-use super::rewrite;
+use super::{Scrubber, rewrite};
 use crate::{
-    partitions::{DirectoryError, HostedPartitions, Output, Partition, output::DiskTask},
+    partitions::{Component, DirectoryError, Output, Partition, output::DiskTask},
     support::{Summary, with_causes},
 };
 
@@ -140,7 +140,7 @@ pub(super) fn describe(ranges: &[Range<Offset>]) -> Summary {
         .collect()
 }
 
-impl HostedPartitions {
+impl Component<'_, Scrubber> {
     /// Brings the repairs of a replica up to date with the damage that its log knows.
     pub(in crate::partitions) fn note_damage(
         &self,
@@ -149,8 +149,8 @@ impl HostedPartitions {
         out: &mut Vec<Output>,
     ) {
         let given_up = self.given_up(partition);
-        let (id, mut state) = (partition.id(), self.scrubber.state.lock());
-        let segments = partition.log().damaged_segments();
+        let (id, mut state) = (partition.id(), self.own.state.lock());
+        let segments = partition.log().repair().damaged_segments();
         let own = (id, Offset(0))..=(id, Offset(i64::MAX));
         let is_over = |(_, base): &RepairId, it: &mut Repair| {
             !it.is_running && it.paused.is_none() && segments.iter().all(|it| it.base() != *base)
@@ -171,7 +171,9 @@ impl HostedPartitions {
             repair.lost = without(&repair.lost, &without(&repair.lost, &holes));
             (repair.holes, repair.bridged) = (holes, segment.bridged());
             if !repair.is_running && now >= repair.not_before {
-                self.wake_repairs(partition.directory(), out);
+                self.hosted
+                    .fetcher_routes()
+                    .wake_repairs(partition.directory(), out);
             }
         }
         let lost = state
@@ -183,14 +185,14 @@ impl HostedPartitions {
         drop(state);
         if has_changed {
             self.scrub_soon(partition);
-            self.report_logs(now, out);
-            self.review_directory(partition, out);
+            self.hosted.log_reports().report_logs(now, out);
+            self.hosted.assignments().review_directory(partition, out);
         }
     }
 
     /// The offsets of the holes whose loss is acknowledged.
     fn given_up(&self, partition: &Partition) -> Vec<Range<Offset>> {
-        let recorded = self.recorded_holes(partition).into_iter();
+        let recorded = self.hosted.losses().recorded_holes(partition).into_iter();
         recorded
             .filter(|it| !it.is_open())
             .map(|it| it.offsets())
@@ -199,12 +201,12 @@ impl HostedPartitions {
 
     /// Whether each missing record of a replica is with another replica that serves it, or its loss is on record.
     pub(in crate::partitions) fn is_accounted_for(&self, now: Mono, partition: &Partition) -> bool {
-        let recorded = self.recorded_holes(partition);
+        let recorded = self.hosted.losses().recorded_holes(partition);
         let recorded = Vec::from_iter(recorded.iter().map(Loss::offsets));
-        let is_stored = !self.awaits_record(now, partition.id());
+        let is_stored = !self.hosted.losses().awaits_record(now, partition.id());
         let (segments, state) = (
-            partition.log().damaged_segments(),
-            self.scrubber.state.lock(),
+            partition.log().repair().damaged_segments(),
+            self.own.state.lock(),
         );
         segments.iter().filter(|it| it.is_missing()).all(|segment| {
             // A leader that nobody can replace needs the space of the deleted file for its repair.
@@ -216,26 +218,33 @@ impl HostedPartitions {
 
     /// Drops the repairs that are no longer needed, adds those of short logs, and starts those that are due.
     pub(super) fn review_repairs(&self, now: Mono, out: &mut Vec<Output>) {
-        let mut short = self.leaderless();
+        let mut short = self.hosted.log_reports().leaderless();
         short.retain(|id| {
-            self.in_service(*id)
+            self.hosted
+                .in_service(*id)
                 .is_some_and(|it| it.salvage_epoch().is_some())
         });
-        let mut state = self.scrubber.state.lock();
+        let mut state = self.own.state.lock();
         state.repairs.retain(|(id, base), it| {
             it.is_running
-                || self.in_service(*id).is_some() && (*base != Offset::NONE || short.contains(id))
+                || self.hosted.in_service(*id).is_some()
+                    && (*base != Offset::NONE || short.contains(id))
         });
         for id in &short {
             state.repairs.entry((*id, Offset::NONE)).or_default();
         }
         let replicas: BTreeSet<_> = state.repairs.keys().map(|(id, _)| *id).collect();
         drop(state);
-        for partition in replicas.into_iter().filter_map(|id| self.in_service(id)) {
+        for partition in replicas
+            .into_iter()
+            .filter_map(|id| self.hosted.in_service(id))
+        {
             self.note_damage(now, &partition, out);
         }
-        for partition in short.iter().filter_map(|id| self.in_service(*id)) {
-            self.wake_repairs(partition.directory(), out);
+        for partition in short.iter().filter_map(|id| self.hosted.in_service(*id)) {
+            self.hosted
+                .fetcher_routes()
+                .wake_repairs(partition.directory(), out);
         }
     }
 
@@ -245,8 +254,12 @@ impl HostedPartitions {
         now: Mono,
         directory: Uuid,
     ) -> Option<(RepairId, Arc<Partition>, Option<Box<Fetchings>>)> {
-        let inside = |id| self.in_service(id).filter(|it| it.directory() == directory);
-        let mut state = self.scrubber.state.lock();
+        let inside = |id| {
+            self.hosted
+                .in_service(id)
+                .filter(|it| it.directory() == directory)
+        };
+        let mut state = self.own.state.lock();
         let mut running = state.repairs.iter().filter(|(_, it)| it.is_running);
         // Each directory may run one attempt, since the others may wait for a disk that hangs.
         if running.clone().count() >= MAX_RUNNING && running.any(|(key, _)| inside(key.0).is_some())
@@ -260,66 +273,23 @@ impl HostedPartitions {
             .filter_map(|(key, it)| Some((key, it, inside(key.0)?)))
             .filter(|(_, repair, it)| repair.needs.is_none_or(|bytes| rewrite::may_fit(it, bytes)))
             // A short log is completed only after its fetcher has given it up, which may still truncate it.
-            .filter(|((_, base), _, it)| *base != Offset::NONE || self.route_of(it).is_none());
+            .filter(|((_, base), _, it)| {
+                *base != Offset::NONE || self.hosted.fetcher_routes().route_of(it).is_none()
+            });
         let (key, repair, partition) = due.min_by_key(|(_, it, _)| it.not_before)?;
         repair.is_running = true;
         Some((*key, partition, repair.paused.take()))
     }
 
-    /// Orders the part of an attempt that waits for the disk.
-    pub(crate) fn repair_fetched(
-        key: RepairId,
-        partition: &Arc<Partition>,
-        fetched: Option<Fetchings>,
-        out: &mut Vec<Output>,
-    ) {
-        out.push(DiskTask::background(
-            partition,
-            move |hosted, partition, now, out| {
-                let is_urgent = match fetched {
-                    Some(fetched) if fetched.limit.is_some() => {
-                        hosted.write_part(now, partition, fetched, out)
-                    }
-                    Some(mut fetched) => {
-                        hosted.add_gaps(now.mono, partition, &mut fetched);
-                        let has_progress = hosted.repair_segment(now, partition, &mut fetched, out);
-                        if let Some(repair) = &fetched.repair {
-                            partition.log().abandon_repair(repair);
-                        }
-                        has_progress
-                    }
-                    None => {
-                        hosted.salvage(now, key, partition, out);
-                        true
-                    }
-                };
-                hosted.with_repair(key, |it| {
-                    it.pause = if is_urgent {
-                        FIRST_PAUSE
-                    } else {
-                        (it.pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE)
-                    };
-                    (it.is_running, it.not_before) = (false, now.mono + it.pause);
-                    if std::mem::take(&mut it.is_due_again) || it.paused.is_some() {
-                        it.not_before = now.mono;
-                    }
-                });
-                hosted.record_holes(now, partition, out);
-                hosted.note_damage(now.mono, partition, out);
-                hosted.close_deleted_files(now.mono, partition.directory());
-                hosted.check_suspects(now.mono, partition, out);
-                hosted.wake_repairs(partition.directory(), out);
-            },
-        ));
-    }
-
     /// Makes all repairs due.
     pub(in crate::partitions) fn retry_repairs(&self, out: &mut Vec<Output>) {
-        for ((id, _), repair) in &mut self.scrubber.state.lock().repairs {
+        for ((id, _), repair) in &mut self.own.state.lock().repairs {
             (repair.not_before, repair.is_due_again) = (Mono(0), repair.is_running);
             repair.needs = repair.needs.map(|_| 0);
-            if let Some(partition) = self.in_service(*id) {
-                self.wake_repairs(partition.directory(), out);
+            if let Some(partition) = self.hosted.in_service(*id) {
+                self.hosted
+                    .fetcher_routes()
+                    .wake_repairs(partition.directory(), out);
             }
         }
     }
@@ -332,7 +302,7 @@ impl HostedPartitions {
         out: &mut Vec<Output>,
     ) -> Vec<Range<Offset>> {
         let (id, mut all) = (partition.id(), Vec::new());
-        let segments = partition.log().damaged_segments();
+        let segments = partition.log().repair().damaged_segments();
         // Adjacent holes are one loss, so each gets its first attempt before any is recorded.
         let is_new = |it: &DamagedSegment| {
             !it.holes.is_empty() && self.with_repair((id, it.base()), |it| it.pause.is_zero())
@@ -363,7 +333,9 @@ impl HostedPartitions {
             }
         }
         for loss in &losses {
-            self.record_loss(now.mono, partition, loss, out);
+            self.hosted
+                .losses()
+                .record_loss(now.mono, partition, loss, out);
         }
         all
     }
@@ -380,13 +352,19 @@ impl HostedPartitions {
         if self.with_repair(key, |it| it.examined.contains(&hole.start)) {
             return;
         }
-        match partition.log().first_interrupted(segment, hole.offsets()) {
+        match partition
+            .log()
+            .repair()
+            .first_interrupted(segment, hole.offsets())
+        {
             Ok(first) => {
                 let offsets = first
                     .map_or(hole.start, |it| it.max(partition.log().log_start_offset()))
                     ..hole.start;
                 let loss = Loss::new(hole.id, offsets, hole.epoch, cause::TRANSACTION, hole.time);
-                self.record_loss(now.mono, partition, &loss, out);
+                self.hosted
+                    .losses()
+                    .record_loss(now.mono, partition, &loss, out);
                 self.with_repair(key, |it| it.examined.push(hole.start));
             }
             Err(error) => warn!(
@@ -399,7 +377,9 @@ impl HostedPartitions {
 
     /// Adds a patch without records for each hole whose loss is acknowledged, unless the attempt has found records.
     fn add_gaps(&self, now: Mono, partition: &Partition, fetched: &mut Fetchings) {
-        if fetched.bytes() + fetched.written_bytes > 0 || self.awaits_record(now, partition.id()) {
+        if fetched.bytes() + fetched.written_bytes > 0
+            || self.hosted.losses().awaits_record(now, partition.id())
+        {
             return;
         }
         let (holes, given_up) = (&fetched.segment.holes, self.given_up(partition));
@@ -412,7 +392,11 @@ impl HostedPartitions {
             );
         }
         for offsets in gaps {
-            match partition.log().patch_for_lost(&fetched.segment, offsets) {
+            match partition
+                .log()
+                .repair()
+                .patch_for_lost(&fetched.segment, offsets)
+            {
                 Ok(patch) => fetched.patches.push(patch),
                 Err(error) => warn!(
                     "Cannot give up the lost offsets of {} yet: {}",
@@ -436,12 +420,14 @@ impl HostedPartitions {
         let Some(offsets) = lost.iter().find(|it| it.end == end) else {
             return false;
         };
-        self.acknowledge_holes(now, partition, offsets, out);
+        self.hosted
+            .losses()
+            .acknowledge_holes(now, partition, offsets, out);
         true
     }
 
     pub(super) fn with_repair<T>(&self, key: RepairId, change: impl FnOnce(&mut Repair) -> T) -> T {
-        change(self.scrubber.state.lock().repairs.entry(key).or_default())
+        change(self.own.state.lock().repairs.entry(key).or_default())
     }
 
     fn salvage(&self, now: Now, key: RepairId, partition: &Arc<Partition>, out: &mut Vec<Output>) {
@@ -472,8 +458,9 @@ impl HostedPartitions {
             log.roll(now)
                 .inspect_err(|_| partition.report_log_failure(out))?;
         }
-        self.checkpoint_log(now, partition, out)?;
-        self.checkpoint(now, partition.directory(), u64::MAX, out)
+        self.hosted.checkpoint_log(now, partition, out)?;
+        self.hosted
+            .checkpoint(now, partition.directory(), u64::MAX, out)
     }
 
     /// Returns whether there was progress.
@@ -488,7 +475,7 @@ impl HostedPartitions {
         let (base, missing) = (segment.base(), fetched.missing(&segment.holes));
         let key = (partition.id(), base);
         if fetched.are_epochs_wrong {
-            match log.correct_epochs(base) {
+            match log.repair().correct_epochs(base) {
                 Ok(false) => {}
                 Ok(true) => {
                     warn!(
@@ -515,7 +502,7 @@ impl HostedPartitions {
         if fetched.has_all_answers {
             let before =
                 self.with_repair(key, |it| std::mem::replace(&mut it.lost, missing.clone()));
-            if let Err(error) = log.bridge(segment, &missing) {
+            if let Err(error) = log.repair().bridge(segment, &missing) {
                 warn!(
                     "Readers cannot pass the missing records of {name} yet: {}",
                     with_causes(&error)
@@ -530,8 +517,8 @@ impl HostedPartitions {
                         describe(&missing)
                     );
                 }
-                self.observer.records_lost(partition, out);
-                self.review_directory(partition, out);
+                self.hosted.observer.records_lost(partition, out);
+                self.hosted.assignments().review_directory(partition, out);
             }
         }
         if fetched.patches.is_empty() && !segment.needs_only_rewrite() {
@@ -548,6 +535,64 @@ impl HostedPartitions {
             return false;
         }
         self.write_rest(now, partition, fetched, out)
+    }
+}
+
+impl Scrubber {
+    /// Orders the part of an attempt that waits for the disk.
+    pub(crate) fn repair_fetched(
+        key: RepairId,
+        partition: &Arc<Partition>,
+        fetched: Option<Fetchings>,
+        out: &mut Vec<Output>,
+    ) {
+        out.push(DiskTask::background(
+            partition,
+            move |hosted, partition, now, out| {
+                let is_urgent = match fetched {
+                    Some(fetched) if fetched.limit.is_some() => {
+                        hosted.scrubber().write_part(now, partition, fetched, out)
+                    }
+                    Some(mut fetched) => {
+                        hosted
+                            .scrubber()
+                            .add_gaps(now.mono, partition, &mut fetched);
+                        let has_progress =
+                            hosted
+                                .scrubber()
+                                .repair_segment(now, partition, &mut fetched, out);
+                        if let Some(repair) = &fetched.repair {
+                            partition.log().repair().abandon_repair(repair);
+                        }
+                        has_progress
+                    }
+                    None => {
+                        hosted.scrubber().salvage(now, key, partition, out);
+                        true
+                    }
+                };
+                hosted.scrubber().with_repair(key, |it| {
+                    it.pause = if is_urgent {
+                        FIRST_PAUSE
+                    } else {
+                        (it.pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE)
+                    };
+                    (it.is_running, it.not_before) = (false, now.mono + it.pause);
+                    if std::mem::take(&mut it.is_due_again) || it.paused.is_some() {
+                        it.not_before = now.mono;
+                    }
+                });
+                hosted.scrubber().record_holes(now, partition, out);
+                hosted.scrubber().note_damage(now.mono, partition, out);
+                hosted
+                    .changed_logs()
+                    .close_deleted_files(now.mono, partition.directory());
+                hosted.scrubber().check_suspects(now.mono, partition, out);
+                hosted
+                    .fetcher_routes()
+                    .wake_repairs(partition.directory(), out);
+            },
+        ));
     }
 }
 

@@ -9,11 +9,14 @@ use ottla_storage::{CleanError, fs::Footprint};
 use ottla_types::{Now, Offset, Saturate};
 use tracing::{debug, info, warn};
 
-use super::repairs::{Fetchings, describe, without};
+use super::{
+    Scrubber,
+    repairs::{Fetchings, describe, without},
+};
 use crate::{
     health::{Problem, Severity},
     partitions::{
-        CleaningFault, HostedPartitions, Output, Partition,
+        CleaningFault, Component, Output, Partition,
         partition::{Claim, SEGMENT_FILES},
     },
     support::{Summary, with_causes},
@@ -60,7 +63,7 @@ impl Fetchings {
     }
 }
 
-impl HostedPartitions {
+impl Component<'_, Scrubber> {
     /// Writes the batches that an attempt has fetched up to its limit, and has it continue. Returns whether there was progress.
     pub(super) fn write_part(
         &self,
@@ -75,10 +78,11 @@ impl HostedPartitions {
             .patches
             .partition_point(|it| it.offsets.start < limit);
         let outcome = self.admit_repair(partition, &fetched).then(|| {
-            self.rewrite_segment(partition, base, || {
+            self.hosted.cleaning().rewrite_segment(partition, base, || {
                 let begun = fetched.repair.take();
-                let repair = begun.map_or_else(|| log.begin_repair(now, &fetched.segment), Ok)?;
-                log.continue_repair(
+                let repair =
+                    begun.map_or_else(|| log.repair().begin_repair(now, &fetched.segment), Ok)?;
+                log.repair().continue_repair(
                     repair,
                     &fetched.patches[fetched.written..count],
                     &fetched.aborted,
@@ -90,7 +94,7 @@ impl HostedPartitions {
         let Some(Ok(repair)) =
             outcome.map(|it| it.inspect_err(|error| log_failure(partition, base, error)))
         else {
-            fetched.repair.inspect(|it| log.abandon_repair(it));
+            fetched.repair.inspect(|it| log.repair().abandon_repair(it));
             return false;
         };
         for patch in &mut fetched.patches[..count] {
@@ -117,11 +121,13 @@ impl HostedPartitions {
             return false;
         }
         let (log, base) = (partition.log(), fetched.segment.base());
-        let outcome = self.rewrite_segment(partition, base, || {
+        let outcome = self.hosted.cleaning().rewrite_segment(partition, base, || {
             let (patches, aborted) = (&fetched.patches[fetched.written..], &fetched.aborted);
             match fetched.repair.take() {
-                Some(repair) => log.finish_repair(now, repair, patches, aborted),
-                None => log.patch_segment_with(now, &fetched.segment, patches, aborted),
+                Some(repair) => log.repair().finish_repair(now, repair, patches, aborted),
+                None => log
+                    .repair()
+                    .patch_segment_with(now, &fetched.segment, patches, aborted),
             }
         });
         match &outcome {
@@ -142,7 +148,7 @@ impl HostedPartitions {
                 "Rewrote segment {base} of {name} without the records that were deleted or given up."
             );
         }
-        let mut state = self.scrubber.state.lock();
+        let mut state = self.own.state.lock();
         state.repaired_segments += u64::from(is_whole);
         state.repaired_bytes += bytes;
         drop(state);
@@ -161,7 +167,7 @@ impl HostedPartitions {
             );
         }
         if !segment.doubts.is_empty() {
-            partition.log().suspect(base);
+            partition.log().repair().suspect(base);
         }
     }
 
@@ -210,12 +216,12 @@ impl HostedPartitions {
 
     /// Adds a problem for each replica whose repair waits for space.
     pub(in crate::partitions) fn report_waiting_repairs(&self, problems: &mut Vec<Problem>) {
-        let state = self.scrubber.state.lock();
+        let state = self.own.state.lock();
         let waiting = state.repairs.iter().filter(|it| it.1.needs.is_some());
         let mut ids = Vec::from_iter(waiting.map(|(key, _)| key.0));
         drop(state);
         ids.dedup();
-        for partition in ids.into_iter().filter_map(|id| self.in_service(id)) {
+        for partition in ids.into_iter().filter_map(|id| self.hosted.in_service(id)) {
             let text = format!(
                 "The repair of {} waits for space in {}, since producers need what is left. Enlarge the disk, lower retention, or \
                  move partitions away.",

@@ -9,8 +9,9 @@ use ottla_storage::{
 use ottla_types::{Mono, Now, Offset, Uuid, WallMs};
 use tracing::warn;
 
+use super::Scrubber;
 use crate::{
-    partitions::{Directory, HostedPartitions, Output, Partition, output::DiskTask},
+    partitions::{Component, Directory, Output, Partition, output::DiskTask},
     support::with_causes,
 };
 
@@ -56,7 +57,7 @@ struct Running {
     check: SegmentCheck,
 }
 
-impl HostedPartitions {
+impl Component<'_, Scrubber> {
     /// Orders the next step of a directory's scan, if one is due.
     pub(super) fn order_scan(
         &self,
@@ -77,9 +78,10 @@ impl HostedPartitions {
             return;
         };
         if now.mono < schedule.not_before {
-            return self.scrubber.next_round.set(schedule.not_before, out);
+            return self.own.next_round.set(schedule.not_before, out);
         }
         let is_due = self
+            .hosted
             .context
             .config()
             .scrub_interval()
@@ -98,7 +100,7 @@ impl HostedPartitions {
                 return;
             }
         }
-        let hosted = self.map.load();
+        let hosted = self.hosted.map.load();
         let Some(any) = hosted.iter().find(|it| it.directory() == id) else {
             (scan.queue, scan.periodic, scan.urgent) = (Vec::new(), None, None);
             schedule.urgent.clear();
@@ -107,7 +109,7 @@ impl HostedPartitions {
         };
         if let Some(scan) = schedule.scan.take() {
             out.push(DiskTask::background(any, move |hosted, _, now, out| {
-                hosted.step_scan(now, (id, scan), is_due, out)
+                hosted.scrubber().step_scan(now, (id, scan), is_due, out)
             }));
         }
     }
@@ -124,14 +126,14 @@ impl HostedPartitions {
             is_due && scan.urgent.is_none() && self.step_periodic(now, id, &mut scan, out);
         let finished = (has_ended && !scan.has_skipped).then_some(now.wall);
         self.save_scan(now.mono, id, &mut scan, (has_ended, finished));
-        let mut state = self.scrubber.state.lock();
+        let mut state = self.own.state.lock();
         let schedule = state.scans.entry(id).or_default();
         schedule.finished = finished.or(schedule.finished);
         if has_ended {
             schedule.waits_since = Some(now.mono);
         }
         (schedule.scan, schedule.not_before) = (Some(scan), now.mono + STEP_INTERVAL);
-        self.scrubber.next_round.set(schedule.not_before, out);
+        self.own.next_round.set(schedule.not_before, out);
     }
 
     fn step_urgent(&self, now: Now, id: Uuid, scan: &mut Scan, out: &mut Vec<Output>) {
@@ -146,7 +148,7 @@ impl HostedPartitions {
                 continue;
             }
             let next = self
-                .scrubber
+                .own
                 .state
                 .lock()
                 .scans
@@ -156,10 +158,14 @@ impl HostedPartitions {
                 .pop_first();
             let Some(next) = next else { return };
             left = left.saturating_sub(OPENING_BYTES);
-            if let Some(partition) = self.in_service(next) {
-                match partition.log().suspect_segment() {
+            if let Some(partition) = self.hosted.in_service(next) {
+                match partition.log().repair().suspect_segment() {
                     // A check would take a deleted file for a damaged one.
-                    Some(_) if !self.follow_files(now, &partition, false, out) => {}
+                    Some(_)
+                        if !self
+                            .hosted
+                            .changed_logs()
+                            .follow_files(now, &partition, false, out) => {}
                     Some(base) => scan.urgent = begin_check(partition, base),
                     None => self.count_set_aside(now, &partition),
                 }
@@ -171,7 +177,7 @@ impl HostedPartitions {
     fn step_periodic(&self, now: Now, id: Uuid, scan: &mut Scan, out: &mut Vec<Output>) -> bool {
         if scan.queue.is_empty() {
             let next = scan.saved.next;
-            let all = self.partitions_in(id).into_iter().map(|it| it.id());
+            let all = self.hosted.partitions_in(id).into_iter().map(|it| it.id());
             scan.queue = all
                 .filter(|it| next.is_none_or(|(next, _)| *it >= next))
                 .collect();
@@ -185,7 +191,10 @@ impl HostedPartitions {
         while left > 0
             && let Some(&current) = scan.queue.last()
         {
-            let partition = self.in_service(current).filter(|it| it.directory() == id);
+            let partition = self
+                .hosted
+                .in_service(current)
+                .filter(|it| it.directory() == id);
             let next_base = match (&mut scan.periodic, &partition) {
                 (_, None) => None,
                 (Some(running), _) => {
@@ -197,7 +206,11 @@ impl HostedPartitions {
                 (None, Some(partition)) if partition.size_bytes() == 0 => None,
                 (None, Some(partition)) => {
                     left = left.saturating_sub(OPENING_BYTES);
-                    let is_ready = scan.base > 0 || self.follow_files(now, partition, false, out);
+                    let is_ready = scan.base > 0
+                        || self
+                            .hosted
+                            .changed_logs()
+                            .follow_files(now, partition, false, out);
                     scan.periodic = is_ready
                         .then(|| begin_check(Arc::clone(partition), Offset(scan.base)))
                         .flatten();
@@ -229,7 +242,7 @@ impl HostedPartitions {
     ) -> bool {
         let bytes = running.check.step(&running.partition.log(), *left);
         *left = left.saturating_sub(bytes);
-        self.scrubber.state.lock().scanned_bytes += bytes;
+        self.own.state.lock().scanned_bytes += bytes;
         if running.check.is_done() {
             self.note_damage(now, &running.partition, out);
         }
@@ -237,10 +250,10 @@ impl HostedPartitions {
     }
 
     fn count_set_aside(&self, now: Now, partition: &Partition) {
-        match partition.log().review_set_aside(now) {
-            Ok(0) => drop(self.scrubber.state.lock().set_aside.remove(&partition.id())),
+        match partition.log().repair().review_set_aside(now) {
+            Ok(0) => drop(self.own.state.lock().set_aside.remove(&partition.id())),
             Ok(files) => drop(
-                self.scrubber
+                self.own
                     .state
                     .lock()
                     .set_aside
@@ -258,11 +271,16 @@ impl HostedPartitions {
         scan: &mut Scan,
         (has_ended, finished): (bool, Option<WallMs>),
     ) {
-        let Some(directory) = self.directories.by_id(id).filter(|it| it.is_online()) else {
+        let Some(directory) = self
+            .hosted
+            .directories
+            .by_id(id)
+            .filter(|it| it.is_online())
+        else {
             return;
         };
         let mut new = scan.saved.clone();
-        let state = self.scrubber.state.lock();
+        let state = self.own.state.lock();
         if scan.urgent.is_none() && state.scans.get(&id).is_some_and(|it| it.urgent.is_empty()) {
             // The findings of the last process have been checked again.
             new.findings.clear();
@@ -273,9 +291,11 @@ impl HostedPartitions {
             .filter(|(_, it)| !it.holes.is_empty())
             .map(|(key, _)| *key);
         let all = damaged.chain(state.set_aside.keys().map(|it| (*it, Offset::NONE)));
-        new.findings.extend(
-            all.filter(|(it, _)| self.in_service(*it).is_some_and(|it| it.directory() == id)),
-        );
+        new.findings.extend(all.filter(|(it, _)| {
+            self.hosted
+                .in_service(*it)
+                .is_some_and(|it| it.directory() == id)
+        }));
         drop(state);
         new.finished = finished.or(new.finished);
         if has_ended || now >= scan.next_save && !scan.queue.is_empty() && !scan.has_skipped {
@@ -283,7 +303,7 @@ impl HostedPartitions {
             scan.next_save = now + SAVE_INTERVAL;
         }
         if new != scan.saved
-            && let Err(error) = new.write(self.directories.fs(), directory.path())
+            && let Err(error) = new.write(self.hosted.directories.fs(), directory.path())
         {
             warn!(
                 "A restart will repeat a part of the scan: {}",
@@ -295,7 +315,7 @@ impl HostedPartitions {
 }
 
 fn begin_check(partition: Arc<Partition>, base: Offset) -> Option<Running> {
-    let check = partition.log().check_segment(base);
+    let check = partition.log().repair().check_segment(base);
     let check = check
         .inspect_err(|error| log_failure(&partition, error))
         .ok()?;

@@ -70,7 +70,9 @@ impl LastChange {
             turn.node.directories().bucket_change(),
             BucketChange::Read(_)
         ) {
-            (turn.node.partitions()).note_bucket_change(turn.now.mono, found, turn.out);
+            (turn.node.partitions())
+                .rollbacks()
+                .note_bucket_change(turn.now.mono, found, turn.out);
         }
     }
 }

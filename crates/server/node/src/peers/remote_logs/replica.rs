@@ -131,7 +131,7 @@ impl Replica {
 
     fn is_active(&self) -> bool {
         let log = self.partition.log();
-        log.is_tiered() && log.fault().is_none() && !self.partition.is_retired()
+        log.tiering().is_tiered() && log.fault().is_none() && !self.partition.is_retired()
     }
 
     fn current_role(&self) -> (LeaderEpoch, bool) {
@@ -256,7 +256,7 @@ impl Replica {
     ) -> (Maintenance, bool) {
         let (now, id, log) = (turn.now.mono, self.partition.id(), self.partition.log());
         let (remote, history) = (catalogue.log(id), history_of(&log));
-        let (log_start, local_start) = (log.log_start_offset(), log.local_start_offset());
+        let (log_start, local_start) = (log.log_start_offset(), log.tiering().local_start_offset());
         let view = View {
             partition: &self.partition,
             tiering,
@@ -355,7 +355,7 @@ impl Replica {
         TieredPartition {
             is_leader: self.partition.is_led(),
             log_start: log.log_start_offset(),
-            local_start: log.local_start_offset(),
+            local_start: log.tiering().local_start_offset(),
             local_bytes: log.size(),
             ..TieredPartition::new(topic, self.partition.index())
         }

@@ -291,7 +291,10 @@ pub(super) fn new_log_start(
         if retained.is_some() && turn.may_delete() {
             return Ok(retained);
         }
-        turn.node.partitions().note_expired(id, retained.is_some());
+        turn.node
+            .partitions()
+            .rollbacks()
+            .note_expired(id, retained.is_some());
     }
     let ends = [start]
         .into_iter()

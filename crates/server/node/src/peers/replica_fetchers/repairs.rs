@@ -20,7 +20,7 @@ use super::Id;
 use crate::{
     messages::repair::{REPAIR_TAG, RepairAnswer},
     node::Node,
-    partitions::{Fetchings, HostedPartitions, Output, Partition, RepairId},
+    partitions::{Fetchings, Output, Partition, RepairId, Scrubber},
     support::with_causes,
 };
 
@@ -105,14 +105,16 @@ impl Repairs {
     ) -> Vec<(BrokerId, OutgoingRequest, Question)> {
         let (hosted, mut requests) = (node.partitions(), Vec::new());
         if let Some(directory) = due_in {
-            for (broker, ids) in hosted.take_cleaning_questions() {
+            for (broker, ids) in hosted.cleaning().take_cleaning_questions() {
                 requests.push((
                     broker.0,
                     request(&ids, None),
                     Question::CleanedOffsets(broker),
                 ));
             }
-            while let Some((key, partition, paused)) = hosted.take_repair(now.mono, directory) {
+            while let Some((key, partition, paused)) =
+                hosted.scrubber().take_repair(now.mono, directory)
+            {
                 self.attempts
                     .insert(key, Attempt::new(node, key, partition, paused));
             }
@@ -121,12 +123,7 @@ impl Repairs {
         self.attempts.retain(|key, attempt| {
             while attempt.awaited.is_none() {
                 let Some((source, wanted)) = attempt.next() else {
-                    HostedPartitions::repair_fetched(
-                        *key,
-                        &attempt.partition,
-                        attempt.fetched.take(),
-                        out,
-                    );
+                    Scrubber::repair_fetched(*key, &attempt.partition, attempt.fetched.take(), out);
                     return false;
                 };
                 if source == BrokerId::NONE {
@@ -195,8 +192,11 @@ impl Repairs {
                 for (topic, data) in partitions {
                     if let Some(answer) = RepairAnswer::from_tags(&data.unknown_tags) {
                         let id = (topic, PartitionIndex(data.partition_index));
-                        node.partitions()
-                            .note_cleaned_offset(id, broker, answer.cleaned);
+                        node.partitions().cleaning().note_cleaned_offset(
+                            id,
+                            broker,
+                            answer.cleaned,
+                        );
                     }
                 }
             }
@@ -284,10 +284,11 @@ impl Attempt {
         }
         let segment = partition
             .log()
+            .repair()
             .damaged_segments()
             .into_iter()
             .find(|it| it.base() == base);
-        if segment.is_some() && partition.log().is_tiered() {
+        if segment.is_some() && partition.log().tiering().is_tiered() {
             sources.insert(0, BrokerId::NONE);
         }
         let fetched = paused.map(|it| *it).or_else(|| segment.map(Fetchings::new));
@@ -311,7 +312,7 @@ impl Attempt {
             None => {
                 let log = self.partition.log();
                 self.partition.salvage_epoch()?;
-                Vec::from([log.log_end_offset()..log.incomplete()?.end?])
+                Vec::from([log.log_end_offset()..log.repair().incomplete()?.end?])
             }
         };
         let is_salvage = self.fetched.is_none();
@@ -394,7 +395,11 @@ impl Attempt {
             .topics()
             .partition(partition.topic_id(), partition.index());
         let is_eligible = record.is_some_and(|it| it.eligible_leader_replicas.contains(&source));
-        let quarantined = partition.log().incomplete().and_then(|it| it.epoch);
+        let quarantined = partition
+            .log()
+            .repair()
+            .incomplete()
+            .and_then(|it| it.epoch);
         // Other batches may be of a history that was never committed.
         let batches = any_batches(&offer.patch.records).map_while(Result::ok).take_while(|batch| {
             let last = batch.header().last_offset();
@@ -417,7 +422,11 @@ impl Attempt {
 
 /// Whether another replica offers only what it has copied from a gap in the place of the `wanted` records: markers, or nothing.
 fn is_stand_in(node: &Node, partition: &Partition, wanted: &Range<Offset>, offer: &Patch) -> bool {
-    let mut losses = node.partitions().recorded_holes(partition).into_iter();
+    let mut losses = node
+        .partitions()
+        .losses()
+        .recorded_holes(partition)
+        .into_iter();
     let has_record = any_batches(&offer.records).map_while(Result::ok).any(|it| {
         wanted.contains(&it.header().last_offset())
             && !matches!(&it, AnyBatch::V2(it) if it.is_control())
@@ -438,6 +447,7 @@ fn add_patch(
 ) -> Result<Offset, ErrorCode> {
     let log = partition.log();
     let accepted = log
+        .repair()
         .accept_patch(wanted, &offer.patch, &offer.aborted)
         .map_err(|it| it.code())?;
     let is_hole = fetched
@@ -462,6 +472,7 @@ fn add_patch(
             fetched.has_all_answers = false;
         } else if is_refused {
             let own = log
+                .repair()
                 .read_intact(wanted.start, 1)
                 .map_err(|it| it.code())?
                 .records;

@@ -95,7 +95,7 @@ pub(super) fn may_skip_uploaded(node: &Node, partition: &Partition) -> bool {
     let (log, config) = (partition.log(), partition.config());
     let Some(tiering) = config
         .tiering()
-        .filter(|_| log.is_tiered() && log.size() == 0)
+        .filter(|_| log.tiering().is_tiered() && log.size() == 0)
     else {
         return false;
     };

@@ -229,7 +229,6 @@ impl Report {
                 format!("The preferred leader of {partition} was not elected: {error}")
             }
             Event::Warning(text) => text,
-            _ => "The run has reported an event that this console does not know.".to_owned(),
         };
         if self.warnings.len() < MAX_WARNINGS && !self.warnings.contains(&warning) {
             self.warnings.push(warning);

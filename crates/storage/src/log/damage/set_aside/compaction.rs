@@ -33,7 +33,7 @@ impl Log {
         &self,
         tools: &mut CleanTools<'_>,
     ) -> Result<(), CleanError> {
-        if !self.has_set_aside() {
+        if !self.repair().has_set_aside() {
             return Ok(());
         }
         for (name, entry) in self.list_set_aside()? {

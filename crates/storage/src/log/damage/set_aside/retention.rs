@@ -12,7 +12,7 @@ use crate::{
     fault::Fault,
     fs::{DirEntry, Reason},
     log::{
-        Log, StorageError,
+        Log, Repair, StorageError,
         damage::walk::{Item, epoch_of, offsets_of},
     },
 };
@@ -62,13 +62,12 @@ impl Contents {
     }
 }
 
-impl Log {
+impl Repair<'_> {
     /// Removes the set-aside files that the topic no longer retains. Returns the spare ones among the others, which may
     /// be removed to free space. `losses` are those of the partition.
     ///
     /// # Errors
     /// [`StorageError`].
-    #[doc(hidden)]
     pub fn expire_set_aside(
         &self,
         now: Now,
@@ -76,21 +75,22 @@ impl Log {
         losses: &[Loss],
     ) -> Result<Vec<DirEntry>, StorageError> {
         // A truncation changes the files and the offsets under this lock.
-        let flushing = self.flushing.lock();
+        let flushing = self.log.flushing.lock();
         let (files, offsets) = (
-            self.list_set_aside()?,
-            self.log_start_offset()..self.log_end_offset(),
+            self.log.list_set_aside()?,
+            self.log.log_start_offset()..self.log.log_end_offset(),
         );
         drop(flushing);
         if files.is_empty() {
-            self.aside.has_files.store(false, Ordering::SeqCst);
+            self.log.aside.has_files.store(false, Ordering::SeqCst);
             // The second listing finds a file that was added meanwhile.
-            self.list_set_aside()
-                .inspect_err(|_| self.aside.note_file())?;
+            self.log
+                .list_set_aside()
+                .inspect_err(|_| self.log.aside.note_file())?;
         }
-        let (config, mut spare, mut diverged) = (self.config(), Vec::new(), 0);
+        let (config, mut spare, mut diverged) = (self.log.config(), Vec::new(), 0);
         let age_ms = |time: i64| now.wall.0.saturating_sub(time);
-        for (name, entry, contents) in self.read_set_aside(files)? {
+        for (name, entry, contents) in self.log.read_set_aside(files)? {
             let is_spare = !losses.iter().any(Loss::is_open)
                 && match name.kind {
                     Some(SetAside::Diverged | SetAside::Doubtful) => true,
@@ -98,7 +98,7 @@ impl Log {
                         losses.iter().any(|it| contents.belongs_to(name, it))
                     }
                     // A file with a cut has lost a conflict, so equal epochs do not show that the log has its records.
-                    None => name.cut.is_none() && self.has_committed(&contents, high_watermark),
+                    None => name.cut.is_none() && self.log.has_committed(&contents, high_watermark),
                 };
             let is_surplus = match name.kind {
                 Some(SetAside::Diverged | SetAside::Doubtful) => {
@@ -118,8 +118,10 @@ impl Log {
                 config.delete && (0..age_ms(contents.newest_ms)).contains(&config.retention_ms);
             if has_expired || contents.is_before(name, &offsets, is_spare) || is_spare && is_surplus
             {
-                let path = self.dir.join(&entry.name);
-                self.change_set_aside(|| Reason::Retention.apply(|| self.remove_if_there(&path)))?;
+                let path = self.log.dir.join(&entry.name);
+                self.log.change_set_aside(|| {
+                    Reason::Retention.apply(|| self.log.remove_if_there(&path))
+                })?;
                 tracing::info!(
                     "Removed {}: its records are no longer retained.",
                     path.display()
@@ -130,14 +132,16 @@ impl Log {
         }
         Ok(spare)
     }
+}
 
+impl Log {
     /// Whether the log has the batches of a file again. Two logs with the same leader epoch at an offset are equal up to it.
     fn has_committed(&self, contents: &Contents, high_watermark: Offset) -> bool {
         contents.offsets.end <= high_watermark
             && contents.last_epoch.is_some()
             && contents.last_epoch == self.epoch_at(contents.offsets.end.plus(-1))
-            && self.damaged_segments().is_empty()
-            && self.suspect_segment().is_none()
+            && self.repair().damaged_segments().is_empty()
+            && self.repair().suspect_segment().is_none()
     }
 
     /// The files that can be judged now, the newest first. Each is read once.

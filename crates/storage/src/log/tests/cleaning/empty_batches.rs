@@ -77,11 +77,11 @@ fn compaction_ends_no_segment_with_an_empty_batch() {
     }
     clean(&log, 0, 0);
     assert_eq!((empty_batches(&log), seen(&log).len()), (vec![], 4));
-    assert!(!log.needs_healing(log.log_end_offset()));
+    assert!(!log.cleaning().needs_healing(log.log_end_offset()));
 
     // The gaps are no loss, even for a replica that is no longer compacted.
     let (again, recovered) = open_with(&fs.fork(), small(), OpenState::default());
-    again.set_replicated(true);
+    again.repair().set_replicated(true);
     assert_eq!((seen(&again), recovered.cut), (seen(&log), None));
 }
 
@@ -110,18 +110,23 @@ fn healing_runs_once_and_keeps_the_state_of_producers_and_the_end() {
     fill_as_earlier_release(&log, "1");
     let (end, records) = (log.log_end_offset(), seen(&log));
     assert!(matches!(
-        log.heal(at(0), end, &mut |_| false),
+        log.cleaning().heal(at(0), end, &mut |_| false),
         Err(CleanError::Interrupted)
     ));
-    assert_eq!(log.heal(at(0), end, &mut |_| true).unwrap(), 3);
+    assert_eq!(log.cleaning().heal(at(0), end, &mut |_| true).unwrap(), 3);
     assert_eq!((empty_batches(&log), seen(&log)), (vec![4, 7], records));
     assert_eq!(fetched(&log, 1, 1000), [(3, 1), (4, 0)]);
     assert_eq!(fetched(&log, 4, 1000), [(6, 1)]);
 
     let log = open_compacted(&fs.fork());
-    assert!(!log.needs_healing(end));
+    assert!(!log.cleaning().needs_healing(end));
     put(&log, &[("d", Some("1"))]);
-    assert_eq!(log.heal(at(0), end.next(), &mut |_| true).unwrap(), 1);
+    assert_eq!(
+        log.cleaning()
+            .heal(at(0), end.next(), &mut |_| true)
+            .unwrap(),
+        1
+    );
 }
 
 #[test]

@@ -88,7 +88,7 @@ fn compaction_keeps_a_malformed_batch_and_the_tombstones_after_it() {
         assert_eq!(clean(&log, 2 * RETENTION_MS, 8), 9);
         assert_eq!(base_offsets(&log), [2, 5, 6, 7, 8]);
         assert_eq!(bytes_at(&log, 2), stored);
-        assert!(log.damaged_segments().is_empty());
+        assert!(log.repair().damaged_segments().is_empty());
 
         log.delete_records_before(Offset(4)).unwrap();
         put(&log, &[("f", Some("1"))]);
@@ -135,7 +135,7 @@ fn searches_by_time_go_by_the_header_of_a_malformed_batch() {
         assert_eq!((largest.offset.0, largest.timestamp), (1, TIME));
         try_append(&log, &batch(&["later"], 90), EPOCH).unwrap();
         assert_eq!(found(TIME + 1), Some((3, 90)));
-        assert!(log.damaged_segments().is_empty());
+        assert!(log.repair().damaged_segments().is_empty());
     }
 }
 
@@ -154,7 +154,10 @@ fn followers_recovery_and_the_scan_take_a_malformed_batch_as_intact() {
     assert_eq!(base_offsets(&recovered), [0, 2, 4, 6]);
     roll(&recovered);
     for segment in recovered.view().segments.iter() {
-        recovered.verify_segment(Offset(segment.base())).unwrap();
+        recovered
+            .repair()
+            .verify_segment(Offset(segment.base()))
+            .unwrap();
     }
-    assert!(recovered.damaged_segments().is_empty());
+    assert!(recovered.repair().damaged_segments().is_empty());
 }

@@ -47,7 +47,8 @@ fn loss() -> Loss {
 
 /// The number of spare files after a review.
 fn review(log: &Log, now: i64, losses: &[Loss]) -> usize {
-    log.expire_set_aside(at(now), log.log_end_offset(), losses)
+    log.repair()
+        .expire_set_aside(at(now), log.log_end_offset(), losses)
         .unwrap()
         .len()
 }

@@ -69,7 +69,7 @@ fn skipped(log: &Log) -> Vec<i64> {
     {
         Ok((bytes, _)) if Offset(*offset) < end => bytes != placed(*offset),
         Err(crate::ReadError::Storage(_)) => false,
-        _ => !log.incomplete().is_some_and(|it| it.is_short),
+        _ => !log.repair().incomplete().is_some_and(|it| it.is_short),
     };
     (0..RECORDS).filter(is_skipped).collect()
 }
@@ -193,7 +193,7 @@ fn only_the_gap_of_a_cut_is_a_hole_in_a_compacted_log() {
     let log = hosted(&without_batch(&fs, 3).0, true, false, true);
     assert_eq!(scan(&log).first(), Some(&(3..4)));
     assert_eq!(scan(&log).len(), 1);
-    assert!(log.damaged_segments()[0].is_missing());
+    assert!(log.repair().damaged_segments()[0].is_missing());
 }
 
 #[test]
@@ -215,7 +215,7 @@ fn gaps_that_were_written_are_no_holes_whatever_becomes_of_the_other_files() {
 
 /// The number of records, once the other replicas have confirmed the gaps.
 fn contents_past_gaps(log: &Log) -> usize {
-    for segment in log.damaged_segments() {
+    for segment in log.repair().damaged_segments() {
         segment.dismiss_doubts();
     }
     contents(log).len()
@@ -227,7 +227,7 @@ fn a_replica_compares_a_gap_of_which_no_file_knows() {
     let others = names(&fs).into_iter().filter(|it| it.contains("index"));
     others.for_each(|it| fs.remove_file(&path(&it)).unwrap());
     let log = hosted(&fs, false, true, true);
-    assert!(log.suspect_segment().is_some());
+    assert!(log.repair().suspect_segment().is_some());
     let intact = hosted(&written(0..RECORDS), false, true, true);
     repair(&log, &intact);
     assert_eq!(contents(&log), contents(&intact));

@@ -37,7 +37,7 @@ fn readers_pass_a_file_that_is_cut_at_any_byte() {
             for stop in [None, Some((true, END))] {
                 let fs = changed(&fs, name, |it| it.truncate(len));
                 let log = sole(&fs, stop);
-                log.bridge_all().unwrap();
+                log.repair().bridge_all().unwrap();
                 let values = committed(&log);
                 assert!(!values.contains('c'), "{name} {len}: {values}");
                 assert_eq!(
@@ -50,7 +50,7 @@ fn readers_pass_a_file_that_is_cut_at_any_byte() {
                 // The next start finds the same loss, until the file is put back.
                 log.close_clean().unwrap();
                 let log = sole(&fs, Some((true, END)));
-                log.bridge_all().unwrap();
+                log.repair().bridge_all().unwrap();
                 assert_eq!(committed(&log), values, "{name} {len}");
                 log.close_clean().unwrap();
                 change(&fs, name, |it| *it = file(&stored(), name));
@@ -69,7 +69,7 @@ fn readers_pass_a_file_that_is_cut_at_any_byte() {
 fn readers_wait_for_bytes_that_are_present_but_damaged() {
     let fs = changed(&stored(), FIRST, |it| *it.last_mut().unwrap() ^= 1);
     let log = sole(&fs, None);
-    log.bridge_all().unwrap();
+    log.repair().bridge_all().unwrap();
     let hole = scan(&log).remove(0);
     assert!(log.read(Offset(hole.start), 1, END, true).is_err());
 }
@@ -79,15 +79,22 @@ fn a_repair_in_steps_writes_the_segment_of_a_repair_in_one() {
     let fs = stored();
     let (intact, emptied) = (replica(&fs.fork(), true), changed(&fs, FIRST, Vec::clear));
     let log = replica(&emptied, true);
-    let damaged = log.damaged_segments().remove(0);
-    let mut repair = log.begin_repair(at(0), &damaged).unwrap();
+    let damaged = log.repair().damaged_segments().remove(0);
+    let mut repair = log.repair().begin_repair(at(0), &damaged).unwrap();
     let (mut offset, mut patches) = (Offset(0), Vec::<Patch>::new());
     while offset < damaged.holes[0].end {
-        repair = log.continue_repair(repair, &patches, &[], offset).unwrap();
-        patches = vec![intact.read_intact(offset, 1).unwrap()];
+        repair = log
+            .repair()
+            .continue_repair(repair, &patches, &[], offset)
+            .unwrap();
+        patches = vec![intact.repair().read_intact(offset, 1).unwrap()];
         offset = patches[0].offsets.end;
     }
-    assert!(log.finish_repair(at(0), repair, &patches, &[]).unwrap());
+    assert!(
+        log.repair()
+            .finish_repair(at(0), repair, &patches, &[])
+            .unwrap()
+    );
     assert_eq!(file(&emptied, FIRST), file(&fs, FIRST));
     assert_eq!(answers(&log), answers(&intact));
 }
@@ -97,11 +104,12 @@ fn a_repair_does_not_replace_a_file_that_was_just_put_back() {
     let fs = stored();
     let emptied = changed(&fs, FIRST, Vec::clear);
     let log = sole(&emptied, Some((true, END)));
-    let damaged = log.damaged_segments().remove(0);
+    let damaged = log.repair().damaged_segments().remove(0);
     let gap = log
+        .repair()
         .patch_for_lost(&damaged, damaged.holes[0].clone())
         .unwrap();
     change(&emptied, FIRST, |it| *it = file(&fs, FIRST));
-    assert!(log.patch_segment(at(0), &damaged, &[gap]).is_err());
+    assert!(log.repair().patch_segment(at(0), &damaged, &[gap]).is_err());
     assert_eq!(file(&emptied, FIRST), file(&fs, FIRST));
 }

@@ -40,7 +40,8 @@ fn a_missing_segment_is_a_hole_until_another_replica_fills_it() {
             );
             assert!(log.read(Offset(hole.start), 1, END, true).is_err());
             assert!(
-                log.read_intact(Offset(hole.start), 1)
+                log.repair()
+                    .read_intact(Offset(hole.start), 1)
                     .unwrap()
                     .offsets
                     .is_empty()
@@ -99,7 +100,7 @@ fn a_missing_active_segment_is_reported_after_a_crash() {
     assert_eq!(recovered.cut.unwrap().end, Offset(last));
     let log = sole(&fs.fork(), None);
     assert_eq!(scan(&log), std::slice::from_ref(&(last..END.0)));
-    assert!(replica(&fs, false).incomplete().unwrap().is_short);
+    assert!(replica(&fs, false).repair().incomplete().unwrap().is_short);
 }
 
 #[test]
@@ -279,15 +280,16 @@ fn a_repair_keeps_the_abort_of_a_transaction_whose_records_are_remote() {
     let remote_aborts = || log.aborted_transactions_between(Offset(3), Offset(4));
     assert!(remote_aborts().is_err());
 
-    let patch = intact.read_intact(Offset(bases[1]), 1000).unwrap();
+    let patch = intact.repair().read_intact(Offset(bases[1]), 1000).unwrap();
     let aborted = intact.aborted_transactions(patch.offsets.start, patch.offsets.end);
-    log.patch_segment_with(
-        at(0),
-        &log.damaged_segments()[0],
-        &[patch],
-        &aborted.unwrap(),
-    )
-    .unwrap();
+    log.repair()
+        .patch_segment_with(
+            at(0),
+            &log.repair().damaged_segments()[0],
+            &[patch],
+            &aborted.unwrap(),
+        )
+        .unwrap();
     assert_eq!(remote_aborts().unwrap()[0].first_offset, Offset(3));
 }
 

@@ -47,9 +47,12 @@ pub(super) fn consume(log: &Log, max_bytes: usize) -> (Vec<i64>, Vec<i64>) {
             continue;
         }
         lost.extend(scan(log).into_iter().flatten());
-        for segment in log.damaged_segments() {
+        for segment in log.repair().damaged_segments() {
             for hole in &segment.holes {
-                let first = log.first_interrupted(&segment, hole.clone()).unwrap();
+                let first = log
+                    .repair()
+                    .first_interrupted(&segment, hole.clone())
+                    .unwrap();
                 // The only committed record of a transaction is at offset 11.
                 lost.extend(
                     first
@@ -60,8 +63,9 @@ pub(super) fn consume(log: &Log, max_bytes: usize) -> (Vec<i64>, Vec<i64>) {
             let gaps = segment
                 .holes
                 .iter()
-                .map(|it| log.patch_for_lost(&segment, it.clone()).unwrap());
-            log.patch_segment(at(0), &segment, &Vec::from_iter(gaps))
+                .map(|it| log.repair().patch_for_lost(&segment, it.clone()).unwrap());
+            log.repair()
+                .patch_segment(at(0), &segment, &Vec::from_iter(gaps))
                 .unwrap();
         }
     }

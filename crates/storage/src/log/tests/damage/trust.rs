@@ -36,9 +36,9 @@ fn written_batches_are_trusted_for_five_minutes() {
     log.release_files();
     change_cached(&fs, FIRST, flip);
     assert!(is_served(&log, 0, 4 * MINUTE));
-    assert!(log.suspect_segment().is_none());
+    assert!(log.repair().suspect_segment().is_none());
     assert!(!is_served(&log, 0, 5 * MINUTE));
-    assert!(log.suspect_segment().is_some());
+    assert!(log.repair().suspect_segment().is_some());
 }
 
 #[test]

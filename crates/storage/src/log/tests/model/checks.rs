@@ -58,7 +58,7 @@ impl Stored {
 impl World {
     pub(super) fn check(&self) {
         assert_eq!(self.log().log_start_offset().0, self.log_start());
-        assert_eq!(self.log().local_start_offset().0, self.start);
+        assert_eq!(self.log().tiering().local_start_offset().0, self.start);
         let stored: Vec<Vec<Stored>> = self
             .log()
             .segments()

@@ -33,7 +33,7 @@ fn tiered_step() -> impl Strategy<Value = super::Step> {
 impl World {
     fn tiered() -> Self {
         let mut world = Self::new(Policy::Delete);
-        world.log().set_tiered(true);
+        world.log().tiering().set_tiered(true);
         world.tiered_start = Some(0);
         world
     }
@@ -63,9 +63,11 @@ impl World {
             .map(|pair| pair[0].0)
             .collect();
         let limits = LocalRetention::new(-1, keep_bytes.into(), Offset(uploaded_end));
-        let removed =
-            self.log()
-                .apply_local_retention(self.now(), Offset(self.high_watermark), limits);
+        let removed = self.log().tiering().apply_local_retention(
+            self.now(),
+            Offset(self.high_watermark),
+            limits,
+        );
         assert_eq!(removed.unwrap(), expected);
         self.start = self.start.max(self.bases()[0]);
     }
@@ -73,7 +75,11 @@ impl World {
     fn restart_after(&mut self, part: u8) {
         let bases = self.bases();
         let index = usize::from(part) % bases.len();
-        let sealed = self.log().seal_segment(Offset(bases[index])).unwrap();
+        let sealed = self
+            .log()
+            .tiering()
+            .seal_segment(Offset(bases[index]))
+            .unwrap();
         assert_eq!(sealed.is_some(), index + 1 < bases.len());
         let start = Offset(self.log_start());
         let Some(sealed) = sealed.filter(|sealed| sealed.next_offset > start) else {
@@ -82,6 +88,7 @@ impl World {
         let (epochs, producers) = (&sealed.leader_epochs, &sealed.producer_snapshot);
         let offset = sealed.next_offset;
         self.log()
+            .tiering()
             .restart_after_remote(self.now(), start, offset, epochs, producers)
             .unwrap();
         self.cut(offset.0);

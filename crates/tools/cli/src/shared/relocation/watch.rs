@@ -57,7 +57,6 @@ impl<'a> Watch<'a> {
                 format!("The preferred leader of {partition} was not elected: {error}")
             }
             Event::Warning(text) => text,
-            other => format!("{other:?}"),
         };
         if self.warnings.contains(&warning) {
             return;

@@ -176,7 +176,7 @@ fn a_follower_catches_up_with_remote_segments_that_the_older_settings_would_dele
         assert_eq!(cluster.produce("t", &[value]), ErrorCode::NONE);
     }
     let local_start = |it: &Cluster, id| {
-        replicas::find(it.node(id), "t", 0).map(|it| it.log().local_start_offset().0)
+        replicas::find(it.node(id), "t", 0).map(|it| it.log().tiering().local_start_offset().0)
     };
     cluster.wait_until("the local retention", |it| local_start(it, 1) >= Some(2));
     cluster.run_for(A_WHILE);

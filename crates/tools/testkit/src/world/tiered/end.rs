@@ -163,7 +163,7 @@ impl World {
         assert!(first.is_empty(), "V5, V6: {}", first.join("; "));
         for (id, replica) in self.client_replicas() {
             let (start, end) = (
-                replica.log().local_start_offset(),
+                replica.log().tiering().local_start_offset(),
                 replica.log().log_end_offset(),
             );
             let observed = self.partition_seen(replica.topic(), replica.index().0);

@@ -125,7 +125,10 @@ impl Observed {
     /// The name of a counter, if a replica has left more offsets to the store.
     fn follow_extent(&mut self, replica: &Partition, place: usize) -> Option<&'static str> {
         let log = replica.log();
-        let (start, local_start) = (log.log_start_offset().0, log.local_start_offset().0);
+        let (start, local_start) = (
+            log.log_start_offset().0,
+            log.tiering().local_start_offset().0,
+        );
         let extent = local_start..log.log_end_offset().0;
         let before = self.extents.insert(place, extent)?;
         (local_start > start.max(before.start)).then_some(match local_start > before.end {
@@ -137,7 +140,7 @@ impl Observed {
     fn copy_committed(&mut self, replica: &Partition) {
         let (from, to) = (Offset(self.log.end()), replica.high_watermark());
         if from < to && replica.log().fault().is_none() {
-            let (name, local_start) = (&self.name, replica.log().local_start_offset());
+            let (name, local_start) = (&self.name, replica.log().tiering().local_start_offset());
             assert!(
                 local_start <= from,
                 "S1: {name} has only offsets from {local_start} on, and none from {from} on was committed"
@@ -185,7 +188,10 @@ impl Observed {
     /// Checks the log start of a replica (S2). Returns whether more offsets than before depend on the store.
     fn follow_starts(&mut self, replica: &Partition, image: &Image, place: usize) -> bool {
         let log = replica.log();
-        let (start, local_start) = (log.log_start_offset().0, log.local_start_offset().0);
+        let (start, local_start) = (
+            log.log_start_offset().0,
+            log.tiering().local_start_offset().0,
+        );
         let has_grown = local_start > start.max(self.local_start);
         if has_grown {
             self.local_start = local_start;

@@ -169,7 +169,8 @@ impl<'a> Reader<'a> {
         let ends: BTreeMap<i32, i64> = indexes.iter().map(|it| (*it, end_of(*it))).collect();
         let is_remote = |index: &i32| {
             let replica = client.world().replica_of(broker, topic, *index);
-            replica.is_some_and(|it| self.positions[index] < it.log().local_start_offset().0)
+            replica
+                .is_some_and(|it| self.positions[index] < it.log().tiering().local_start_offset().0)
         };
         let remote: Vec<i32> = indexes.iter().copied().filter(is_remote).collect();
         let Ok(response) = client.call(broker, FETCH, &request).await else {

@@ -135,7 +135,10 @@ impl Script {
     /// The log start and the local start of a replica.
     fn starts(&self, id: i32, topic: &str) -> Option<(i64, i64)> {
         let log = self.replica(id, topic)?.log();
-        Some((log.log_start_offset().0, log.local_start_offset().0))
+        Some((
+            log.log_start_offset().0,
+            log.tiering().local_start_offset().0,
+        ))
     }
 
     fn status(&self, id: i32) -> TieringStatus {
@@ -315,7 +318,8 @@ fn a_local_segment_that_goes_before_its_upload_is_found() {
     script.write(T, 3);
     let (log, now) = (script.replica(1, T).unwrap().log(), script.node(1).now());
     let retention = ottla_storage::LocalRetention::new(-1, 1, Offset(2));
-    log.apply_local_retention(now, Offset(3), retention)
+    log.tiering()
+        .apply_local_retention(now, Offset(3), retention)
         .unwrap();
     script.run_for(A_WHILE);
 }

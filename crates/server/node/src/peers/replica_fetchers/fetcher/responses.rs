@@ -119,7 +119,11 @@ impl Fetcher {
                 .failed(now.mono, partition, &Cause::Refused(data.error_code));
             return partition.fetch_refused(leader_epoch, data.error_code);
         }
-        if node.partitions().is_held_by_move(partition) {
+        if node
+            .partitions()
+            .fetcher_routes()
+            .is_held_by_move(partition)
+        {
             return Some(Reaction::Retry);
         }
         let (diverging, leader_start) = (&data.diverging_epoch, Offset(data.log_start_offset));
