@@ -3,9 +3,13 @@
 use std::fs;
 
 use ottla_advisor::overview::overview;
+use ottla_test_wait as wait;
 use serde_json::json;
 
-use crate::server::{cluster::Cluster, tool::Ran};
+use crate::server::{
+    cluster::Cluster,
+    tool::{Ran, command, finish},
+};
 
 /// Runs a describe command until its JSON has `expected` at `pointer`: a broker learns of a change a moment after
 /// the controller has answered.
@@ -137,6 +141,38 @@ fn top_shows_no_sizes_to_a_user_who_may_not_read_them() {
     let row = text.lines().find(|it| it.starts_with("orders ")).unwrap();
     let cells = Vec::from_iter(row.split_whitespace());
     assert_eq!(cells[4..], ["-", "0", "-"], "{text}");
+}
+
+#[test]
+fn only_a_refusal_by_acls_names_the_rights_of_a_command() {
+    let cluster = Cluster::up_with(
+        "--nodes 1",
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nallow.everyone.if.no.acl.found=true\n",
+    );
+    let names_rights = |line: &str| run(&cluster, line).err.contains("This command needs");
+    run(&cluster, "topics create orders").ok();
+    let mut described = command(cluster.bootstrap(), "groups describe -b {B}");
+    let missing = finish(described.arg("not authorized"), "").err;
+    assert!(missing.contains("not authorized"), "{missing}");
+    assert!(!missing.contains("This command needs"), "{missing}");
+
+    let grant = "acls --add --allow-principal User:ANONYMOUS --operation";
+    run(
+        &cluster,
+        &format!("{grant} Describe --topic orders --group billing"),
+    )
+    .ok();
+    run(&cluster, &format!("{grant} ClusterAction --cluster")).ok();
+    for line in [
+        "topics delete orders",
+        "configs --describe --topic orders",
+        "consume orders --until-end",
+        "groups delete billing",
+        "metadata-quorum describe --status",
+        "balance",
+    ] {
+        wait::until(line, || names_rights(line));
+    }
 }
 
 #[test]

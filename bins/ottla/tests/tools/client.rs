@@ -9,6 +9,7 @@ mod hidden;
 mod processor;
 mod share;
 mod skipping;
+mod tail;
 mod transactions;
 mod waiting;
 
