@@ -151,6 +151,7 @@ fn only_a_refusal_by_acls_names_the_rights_of_a_command() {
     );
     let names_rights = |line: &str| run(&cluster, line).err.contains("This command needs");
     run(&cluster, "topics create orders").ok();
+    cluster.run_with_input("produce orders -b {B}", "a\n").ok();
     let mut described = command(cluster.bootstrap(), "groups describe -b {B}");
     let missing = finish(described.arg("not authorized"), "").err;
     assert!(missing.contains("not authorized"), "{missing}");
@@ -168,7 +169,7 @@ fn only_a_refusal_by_acls_names_the_rights_of_a_command() {
         "configs --describe --topic orders",
         "consume orders --until-end",
         "groups delete billing",
-        "metadata-quorum describe --status",
+        "log-dirs --describe",
         "balance",
     ] {
         wait::until(line, || names_rights(line));

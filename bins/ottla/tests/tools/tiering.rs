@@ -209,7 +209,7 @@ fn an_audit_finds_each_fault_of_the_bucket_and_the_catalogue() {
     let healthy = expect(&cluster, "--verify-data", (0, ""));
     assert_eq!(
         healthy["checks"][1]["detail"],
-        "3 segments with 1.72 MiB read and verified"
+        "3 segments with 1.7 MiB read and verified"
     );
     assert_eq!(files(&bucket), objects);
 

@@ -65,7 +65,7 @@ fn an_unreadable_report_and_a_wrong_clock_are_not_healthy() {
     seen.expect("Unknown: services could not be checked.", &[]);
     report(&mut seen, 2).clock.0 -= 9 * 3_600_000;
     seen.expect(
-        "Degraded: the clocks of this client and broker 2 differ by 9 hours.",
+        "Degraded: the clocks of this client and broker 2 differ by 9 h.",
         &[Cause::ClockSkew],
     );
 }

@@ -87,7 +87,7 @@ fn short_failures_and_waits_are_normal() {
     seen.expect("Healthy.", &[]);
     assert_eq!(
         seen.row().1,
-        "3 tiered partitions with 3.0 MiB in the bucket"
+        "3 tiered partitions with 3 MiB in the bucket"
     );
 }
 
@@ -106,11 +106,11 @@ fn a_failing_store_is_named_before_the_uploads_that_it_delays() {
         "Degraded: the object store fails for brokers 1 and 2.",
         &[Cause::StoreFailing, Cause::StoreSlow, Cause::UploadOverdue],
     );
-    assert_contains(&text, r"for 10 minutes, last with: 403\nforged.");
+    assert_contains(&text, r"for 10 min, last with: 403\nforged.");
     assert_contains(&text, "is slow for broker 3.");
     assert_contains(
         &text,
-        "4 partitions are overdue. Records have waited for up to 9 minutes in t-1.",
+        "4 partitions are overdue. Records have waited for up to 9 min in t-1.",
     );
 }
 
@@ -136,7 +136,7 @@ fn each_fault_of_a_report_has_its_cause() {
         (
             |it| it.oldest_call = Some(seconds(400)),
             Cause::StoreSlow,
-            "7 minutes",
+            "6.7 min",
         ),
         // The ACLs hide the partition.
         (
@@ -160,7 +160,7 @@ fn each_fault_of_a_report_has_its_cause() {
                 it.backup = Some(backup);
             },
             Cause::BackupOverdue,
-            "15 minutes old",
+            "15 min old",
         ),
     ];
     for (fault, cause, words) in faults {

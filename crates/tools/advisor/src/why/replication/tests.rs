@@ -60,7 +60,7 @@ fn growth_tells_a_follower_that_fetches_from_one_that_does_not() {
     check(
         &facts(directory(2048)),
         Cause::CatchingUp,
-        "about 2.0 KiB left",
+        "about 2 KiB left",
     );
     check(
         &facts(directory(1024)),
