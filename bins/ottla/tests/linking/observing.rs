@@ -85,6 +85,9 @@ pub(crate) fn begin_long_ago(side: &Side) -> Producer {
 
 #[test]
 fn metrics_and_health_show_the_state_and_never_an_unknown_lag() {
+    if wait::skip_without_free_disk() {
+        return;
+    }
     let (mut source, target) = pair();
     let unknown = [
         ("lag", None),
@@ -181,6 +184,9 @@ fn a_partition_without_a_leader_is_not_counted_as_measured() {
 
 #[test]
 fn an_open_transaction_of_the_source_neither_hangs_nor_can_be_aborted() {
+    if wait::skip_without_free_disk() {
+        return;
+    }
     let (source, target) = pair();
     target.link(&source, "");
     let open = begin_long_ago(&source);

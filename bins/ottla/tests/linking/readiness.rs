@@ -53,6 +53,9 @@ fn describe_shows_what_a_switch_would_find_and_what_was_written_after_it() {
 
 #[test]
 fn late_records_are_a_loss_that_can_be_acknowledged_and_holds_up_no_other_topic() {
+    if wait::skip_without_free_disk() {
+        return;
+    }
     let (source, target) = pair();
     source.tool("topics --create --topic second");
     source.write("a=1");
@@ -96,6 +99,9 @@ fn late_records_are_a_loss_that_can_be_acknowledged_and_holds_up_no_other_topic(
 
 #[test]
 fn a_late_transaction_is_no_loss_once_it_is_aborted() {
+    if wait::skip_without_free_disk() {
+        return;
+    }
     let (source, target) = pair();
     source.write("a=1");
     target.link(&source, "");
@@ -112,6 +118,9 @@ fn a_late_transaction_is_no_loss_once_it_is_aborted() {
 
 #[test]
 fn aborted_late_records_stay_no_loss_after_the_source_has_deleted_them() {
+    if wait::skip_without_free_disk() {
+        return;
+    }
     let (source, mut target) = pair();
     target.link(&source, "");
     target.catch_up(&source, TOPIC);

@@ -146,6 +146,9 @@ fn a_copied_offset_without_the_output_of_its_transaction_needs_consent() {
 
 #[test]
 fn whole_transactions_need_neither_consent_nor_the_source() {
+    if wait::skip_without_free_disk() {
+        return;
+    }
     let (mut source, target) = linked("");
     commit(&source, &begin(&source, &BOTH), &target, "debit");
     wait::until("the transaction is known to be whole", || {
@@ -162,6 +165,9 @@ fn whole_transactions_need_neither_consent_nor_the_source() {
 
 #[test]
 fn a_copy_without_transactions_needs_no_consent_even_if_it_is_behind() {
+    if wait::skip_without_free_disk() {
+        return;
+    }
     let (mut source, mut target) = linked("");
     target.mirrors("--pause --topics credit");
     for topic in BOTH {

@@ -87,6 +87,9 @@ fn settings_with_secrets(admin: std::net::SocketAddr) -> Vec<String> {
 
 #[test]
 fn a_bundle_has_all_parts_and_no_secret_or_record() {
+    if ottla_test_wait::skip_without_free_disk() {
+        return;
+    }
     let (work, data, admin) = (
         TempDir::new().unwrap(),
         TempDir::new().unwrap(),

@@ -191,6 +191,9 @@ async fn open_transaction(admin: &Admin) -> i64 {
 
 #[test]
 fn only_the_transaction_that_no_coordinator_knows_hangs() {
+    if ottla_test_wait::skip_without_free_disk() {
+        return;
+    }
     let settings = [
         "transaction.partition.verification.enable=false",
         "transaction.state.log.num.partitions=1",

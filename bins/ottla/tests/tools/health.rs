@@ -53,6 +53,9 @@ impl Drop for Paused {
 
 #[test]
 fn all_tools_agree_on_a_dead_broker_and_on_a_lost_quorum() {
+    if wait::skip_without_free_disk() {
+        return;
+    }
     let cluster = Cluster::start(3);
     let brokers = cluster.bootstrap();
     create(&cluster, "copied", &[&[1, 2, 3], &[2, 3, 1], &[3, 1, 2]]);
@@ -175,6 +178,9 @@ fn a_cluster_that_does_not_answer_has_an_unknown_health() {
 
 #[test]
 fn the_probe_follows_the_brokers_and_finds_a_fault_that_no_rule_knows() {
+    if wait::skip_without_free_disk() {
+        return;
+    }
     let cluster = Cluster::up_with(
         "--nodes 3",
         "offsets.topic.num.partitions=3\ntransaction.state.log.num.partitions=3",
@@ -221,6 +227,9 @@ fn the_probe_follows_the_brokers_and_finds_a_fault_that_no_rule_knows() {
 
 #[test]
 fn the_probe_neither_blocks_a_drain_nor_undoes_it() {
+    if wait::skip_without_free_disk() {
+        return;
+    }
     let cluster = Cluster::up_with(
         "--nodes 2",
         "offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\ntransaction.state.log.num.partitions=1\n\
@@ -241,6 +250,9 @@ fn the_probe_neither_blocks_a_drain_nor_undoes_it() {
 
 #[test]
 fn a_group_offset_beyond_the_log_end_is_reported_until_its_reset() {
+    if wait::skip_without_free_disk() {
+        return;
+    }
     let cluster = Cluster::up_with("--nodes 1", "offsets.topic.num.partitions=1");
     create(&cluster, "t", &[&[1], &[1]]);
     block_on(async {

@@ -171,6 +171,9 @@ fn no_other_operation_on_a_system_topic_breaks_its_feature() {
 
 #[test]
 fn health_names_the_harmful_settings_that_kafka_allows() {
+    if ottla_test_wait::skip_without_free_disk() {
+        return;
+    }
     let mut features = Features::start();
     let topics = features.system_topics();
     for (key, value) in EXTREMES.into_iter().flat_map(changes) {

@@ -115,6 +115,9 @@ fn await_page(cluster: &Cluster, path: &str, words: &[&str]) -> String {
 
 #[test]
 fn health_plans_and_pages_know_tiered_topics_and_protect_the_catalogue() {
+    if ottla_test_wait::skip_without_free_disk() {
+        return;
+    }
     let cluster = Cluster::up("--nodes 2 --tiered");
     create(&cluster, "cold", "retention.ms=-1");
     tool(&cluster, "topics --create --topic plain").ok();

@@ -14,7 +14,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-pub use skips::{sample_or_all, skip_without, skip_without_proc};
+pub use skips::{sample_or_all, skip_without, skip_without_free_disk, skip_without_proc};
 
 /// The longest wait. It is far above the time that a passing test needs on a busy machine.
 const LIMIT: Duration = Duration::from_mins(2);

@@ -36,6 +36,18 @@ pub fn skip_without_proc() -> bool {
     skip_without("/proc", File::open("/proc/self/status").is_ok())
 }
 
+/// [`skip_without`] for the tests that expect a healthy cluster. `ottla health` reports a disk with under 5% free.
+///
+/// # Panics
+/// If the temporary directory does not exist.
+#[must_use]
+pub fn skip_without_free_disk() -> bool {
+    let disk = rustix::fs::statvfs(env::temp_dir()).expect("the temporary directory exists");
+    // The extra percent is for the data that the tests write.
+    let has_room = disk.f_bavail * 100 >= disk.f_blocks * 6;
+    skip_without("6% of free space in the temporary directory", has_room)
+}
+
 /// Chooses the cases of a search: `sample` in an ordinary run, and `all` if `OTTLA_TEST_ALL_CASES` is set, as by `.ci/long searches`.
 pub fn sample_or_all<T>(sample: T, all: T) -> T {
     match env::var_os("OTTLA_TEST_ALL_CASES") {

@@ -130,6 +130,9 @@ fn a_deleted_topic_is_listed_verified_and_kept_until_it_is_erased() {
 
 #[test]
 fn health_reports_a_backup_that_was_turned_off_until_that_is_confirmed() {
+    if ottla_test_wait::skip_without_free_disk() {
+        return;
+    }
     let bucket = TempDir::new().unwrap();
     let site = Site::start(1, bucket.path(), "");
     let expect = |line: &str, code, text: &str| {

@@ -199,6 +199,9 @@ fn settings_and_the_url_select_names() {
 
 #[test]
 fn the_verdict_follows_a_dead_voter_and_a_lost_quorum() {
+    if ottla_test_wait::skip_without_free_disk() {
+        return;
+    }
     let topic = Topic::new("orders", 3).replication_factor(3);
     let mut cluster = builder().nodes(3).topic_with(topic).start().unwrap();
     let url = url(&cluster, "/metrics/cluster");

@@ -85,10 +85,7 @@ fn short_failures_and_waits_are_normal() {
     seen.report(1).store_failure = Some((seconds(2), "503".to_owned()));
     seen.report(2).oldest_call = Some(seconds(9));
     seen.expect("Healthy.", &[]);
-    assert_eq!(
-        seen.row().1,
-        "3 tiered partitions with 3 MiB in the bucket"
-    );
+    assert_eq!(seen.row().1, "3 tiered partitions with 3 MiB in the bucket");
 }
 
 #[test]
