@@ -12,7 +12,7 @@ use crate::clock;
 /// The time for which a failed call is repeated, and the pause before each repetition.
 #[derive(Clone, Copy, Debug)]
 pub struct Retries {
-    /// An attempt that fails after this time is the last.
+    /// No attempt begins after this time, since its timeout would hide the error of the one before.
     pub deadline: Instant,
     pause: Duration,
 }
@@ -36,7 +36,7 @@ impl Retries {
     ) -> Result<T, E> {
         loop {
             match attempt().await {
-                Err(error) if may_pass(&error) && Instant::now() < self.deadline => {
+                Err(error) if may_pass(&error) && Instant::now() + self.pause < self.deadline => {
                     sleep(self.pause).await;
                 }
                 result => return result,
@@ -57,5 +57,18 @@ impl Retries {
         let attempt = Mutex::new(attempt);
         self.run(may_pass, || async { (*attempt.lock().await)().await })
             .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn the_last_error_is_that_of_an_attempt_before_the_deadline() {
+        let retries = Retries::new(Duration::from_secs(10), Duration::from_secs(11));
+        let mut errors = ["loading", "timed out"].into_iter();
+        let failed = retries.run_mut(|_| true, async || Err::<(), _>(errors.next()));
+        assert_eq!(failed.await, Err(Some("loading")));
     }
 }

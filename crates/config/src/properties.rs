@@ -65,13 +65,7 @@ impl Properties {
     /// [`ConfigError::Encoding`] for other encodings, and the errors of [`Self::parse`].
     pub fn decode(bytes: &[u8]) -> Result<Self, ConfigError> {
         let mut properties = Self::of_text(&encoding::decode(bytes)?, Syntax::Edited)?;
-        if encoding::is_utf_16(bytes) {
-            // ASCII that was appended to the file reads as a key of other characters, without a value.
-            let mut entries = properties.iter();
-            if entries.any(|(key, value)| !key.is_ascii() && value.is_empty()) {
-                return Err(ConfigError::Encoding);
-            }
-        } else {
+        if !encoding::is_utf_16(bytes) {
             // No node has run with a file that has no literal reading.
             properties.literal = Self::parse(bytes).ok().map(|literal| literal.to_map());
             properties.is_latin_1 = str::from_utf8(bytes).is_err();
@@ -290,6 +284,10 @@ mod tests {
             b"a=1\nb\0=\0",
             b"a\0=\0b\0",
             b"\xff\xfea\0\n\0node.id=1\n",
+            b"\xff\xfe#\0node.id=1\n",
+            b"\xff\xfea\0=\0b\0node.id=1\n",
+            b"\xff\xfea\0=\0\x70\xb3node.id=1\n",
+            b"\xfe\xff\0a\0=\0bnode.id=\xc3\xa9",
         ] {
             assert_eq!(Properties::decode(file), Err(ConfigError::Encoding));
         }

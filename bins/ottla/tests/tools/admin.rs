@@ -177,6 +177,20 @@ fn only_a_refusal_by_acls_names_the_rights_of_a_command() {
 }
 
 #[test]
+fn a_setting_that_is_no_number_gets_advice_on_its_unit() {
+    let cluster = Cluster::up_with("--nodes 1", "");
+    run(&cluster, "topics create orders").ok();
+    for line in [
+        "topics --create --topic other --config retention.ms=abc",
+        "configs --alter --topic orders --add-config retention.ms=abc",
+        "configs --alter --broker 1 --add-config log.retention.ms=abc",
+    ] {
+        let error = run(&cluster, line).err;
+        assert!(error.contains("Give whole milliseconds"), "{line}: {error}");
+    }
+}
+
+#[test]
 fn acls_are_added_listed_and_removed() {
     let cluster = Cluster::up_with(
         "--nodes 1",

@@ -158,7 +158,7 @@ async fn check_cuts(
     let expected = offline.map(|it| Some(BTreeSet::from([it])));
     while held < count {
         let acknowledged = stages.each_ref().map(|it| it.acknowledged.get());
-        let cut = take(&admin, &request).await.unwrap();
+        let cut = take(admin, &request).await.unwrap();
         if cut.doubt.clone().map(|it| it.partitions) != expected {
             continue;
         }

@@ -96,13 +96,13 @@ impl Host for Shared {
         if own.epoch != node.broker_epoch() || node.active_controller() == BrokerId::NONE {
             return None;
         }
-        let mut view = View::default();
-        view.node = node.node_id().0;
-        view.settings = settings(&node.config());
         let brokers = image.cluster().brokers();
         let epochs = brokers.map(|it| (it.id.0, it.is_active().then_some(it.epoch.0)));
-        view.brokers.extend(epochs);
-        Some(view)
+        Some(View {
+            node: node.node_id().0,
+            settings: settings(&node.config()),
+            brokers: epochs.collect(),
+        })
     }
 
     fn brokers_with_replicas(&self) -> BTreeSet<i32> {

@@ -18,11 +18,19 @@ pub(super) fn decode(bytes: &[u8]) -> Result<String, ConfigError> {
             .collect(),
         None => return Err(ConfigError::Encoding),
     };
-    if text.contains('\0') {
+    if text.contains('\0') || encoding != UTF_8 && has_appended_setting(bytes) {
         return Err(ConfigError::Encoding);
     }
     // DOS editors end a file with Ctrl-Z.
     Ok(text.trim_end_matches('\u{1a}').to_owned())
+}
+
+/// Whether a UTF-16 file ends with a setting in ASCII, as after `echo key=value >> file`. The setting would be lost, since its bytes
+/// are also valid UTF-16.
+fn has_appended_setting(bytes: &[u8]) -> bool {
+    let end = bytes.rsplit(|byte| *byte == 0).next().unwrap_or_default();
+    let mut runs = end.split(|byte| !byte.is_ascii());
+    runs.any(|run| run.len() > 6 && run.contains(&b'='))
 }
 
 pub(super) fn is_utf_16(bytes: &[u8]) -> bool {

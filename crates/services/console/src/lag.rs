@@ -56,9 +56,10 @@ mod tests {
     fn a_partial_sum_says_what_it_leaves_out() {
         let text = |lags: &[Option<i64>]| {
             let lags = lags.iter().map(|lag| {
-                let mut position = PartitionLag::default();
-                position.lag = *lag;
-                Lag::of_partition(&position)
+                Lag::of_partition(&PartitionLag {
+                    lag: *lag,
+                    ..PartitionLag::default()
+                })
             });
             let sum = lags.fold(Lag::default(), Lag::plus).to_string();
             sum.replace("<small>", "").replace("</small>", "")

@@ -521,10 +521,8 @@ fn read_one(
     partition.count_read(reader.replica_id >= 0, read.as_ref().err().copied());
     skips::note(call, reader, &partition, request.offset, &read);
     if read.is_err() {
-        call.node
-            .partitions()
-            .scrubber()
-            .check_suspects(call.now.mono, &partition, call.out);
+        let scrubber = call.node.partitions().scrubber();
+        scrubber.check_suspects(call.now.mono, &partition, call.out);
     }
     let is_in_outage = reader.hides_outages
         && read
@@ -534,10 +532,8 @@ fn read_one(
         read = partition.read_offsets(&request);
     }
     if request.follower.is_some() {
-        call.node
-            .partitions()
-            .isr_proposals()
-            .update_in_sync_set(call.now, &partition, call.out);
+        let proposals = call.node.partitions().isr_proposals();
+        proposals.update_in_sync_set(call.now, &partition, call.out);
     }
     match read {
         Ok(read) => PartitionResult {

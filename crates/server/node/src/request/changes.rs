@@ -15,7 +15,7 @@ use ottla_security::{
     acl::{Acl, AclOperation, PatternType, Permission, ResourceType},
     sasl::scram::Hash,
 };
-use ottla_types::text::{by_count, joined};
+use ottla_types::text::joined;
 
 /// A request whose changes are in the audit log.
 pub(crate) trait Audited {
@@ -216,7 +216,10 @@ impl Audited for m::AlterPartitionReassignmentsRequest<'_> {
 
 impl Audited for m::ElectLeadersRequest<'_> {
     fn changes(&self, _: &Image) -> Vec<String> {
-        let kind = by_count(self.election_type, "unclean", "preferred");
+        let kind = match self.election_type {
+            1 => "unclean",
+            _ => "preferred",
+        };
         let elect = |scope: &dyn Display| format!("hold {kind} leader elections for {scope}");
         let Some(topics) = &self.topic_partitions else {
             return vec![elect(&"all partitions")];

@@ -3,7 +3,7 @@
 use std::{fmt, io};
 
 use ottla_client::{Awaited, ClientError, ErrorCode, relay::Failure};
-use ottla_config::ConfigError;
+use ottla_config::{ConfigError, Reason};
 use ottla_types::text::Escaped;
 
 use super::remedies;
@@ -199,7 +199,7 @@ impl From<ClientError> for Exception {
                 _ => exception,
             },
             ClientError::Api {
-                code: ErrorCode::INVALID_CONFIG,
+                code: ErrorCode::INVALID_CONFIG | ErrorCode::INVALID_REQUEST,
                 message: Some(message),
             } => remedies::of_refused_number(message)
                 .into_iter()
@@ -220,9 +220,16 @@ impl From<Failure> for Exception {
 
 impl From<ConfigError> for Exception {
     fn from(error: ConfigError) -> Self {
-        match error {
+        match &error {
             ConfigError::UnknownKey { .. } => Self::invalid_configuration(error.to_string()),
-            error => Self::config(error.to_string()),
+            ConfigError::Invalid {
+                key,
+                reason: Reason::NotANumber(_),
+                ..
+            } => remedies::of_number(key)
+                .into_iter()
+                .fold(Self::config(error.to_string()), Self::with_remedy),
+            _ => Self::config(error.to_string()),
         }
     }
 }

@@ -91,7 +91,8 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
 
 /// Refuses the whole plan if a partition or an offset does not exist. Brokers would carry out the rest of a mistaken plan.
 async fn check_offsets(admin: &Admin, offsets: &[(TopicPartition, i64)]) -> Result<(), Exception> {
-    let refuse = |reason: String| Err(Exception::kafka(format!("{reason} Nothing was deleted.")));
+    let refusal = |reason: String| Exception::kafka(format!("{reason} Nothing was deleted."));
+    let refuse = |reason| Err(refusal(reason));
     let topics = Vec::from_iter(
         offsets
             .iter()
@@ -103,7 +104,9 @@ async fn check_offsets(admin: &Admin, offsets: &[(TopicPartition, i64)]) -> Resu
         match found {
             Some(Ok(all)) if all.contains(partition) => {}
             Some(Err(error)) if error.code() != Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => {
-                return refuse(format!("{}: {error}", Quoted(partition)));
+                let mut refusal = refusal(format!("{}: {error}", Quoted(partition)));
+                refusal.code = error.code();
+                return Err(refusal);
             }
             _ => {
                 return refuse(format!(

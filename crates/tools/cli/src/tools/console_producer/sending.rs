@@ -283,9 +283,13 @@ pub(super) fn refuse_nul(chunk: &[u8], lines_before: u64) -> Result<(), Exceptio
     }
     let clean = lines::split(chunk).take_while(|line| !line.contains(&0));
     let number = lines_before + clean.count() as u64 + 1;
+    let outcome = match lines_before {
+        0 => " Nothing was written.",
+        _ => "",
+    };
     let text = format!(
         "Line {number} has a NUL byte, as UTF-16 without a byte order mark does. Save the file as UTF-8. If the byte is \
-         intended, use --input text."
+         intended, use --input text.{outcome}"
     );
     Err(Exception::new(SERIALIZATION, text))
 }
