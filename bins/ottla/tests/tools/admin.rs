@@ -170,6 +170,7 @@ fn only_a_refusal_by_acls_names_the_rights_of_a_command() {
         "consume orders --until-end",
         "groups delete billing",
         "log-dirs --describe",
+        "top --once",
         "balance",
     ] {
         wait::until(line, || names_rights(line));

@@ -74,13 +74,23 @@ const ROOT: &str = "root";
 
 /// Parents of all loggers of this program, and the logger of connections. They exist from the start, so that
 /// clients can set their levels before a module has logged.
-const PREDEFINED: [&str; 6] = [
+const PREDEFINED: [&str; 16] = [
     "ottla",
     "ottla_broker",
+    "ottla_cluster_links",
+    "ottla_console",
+    "ottla_http",
+    "ottla_interbroker",
     "ottla_net",
     "ottla_net::connection",
     "ottla_node",
+    "ottla_objects",
     "ottla_quorum",
+    "ottla_registry",
+    "ottla_rest",
+    "ottla_security",
+    "ottla_storage",
+    "ottla_tls",
 ];
 
 /// Every logger that exists, with its level. Several threads use it at once.

@@ -50,6 +50,8 @@ pub struct Overview {
     pub load: Load,
     /// The distinct errors that left parts of the overview unknown.
     pub errors: Vec<String>,
+    /// The codes with which brokers have answered in these errors.
+    pub error_codes: Vec<ErrorCode>,
     taken: Instant,
     positions: BTreeMap<TopicPartition, Position>,
 }
@@ -257,7 +259,10 @@ async fn overview_of(
         missing_groups,
     } = read(admin, metadata, health).await;
 
-    let mut errors = Errors(Vec::from_iter(missing_groups));
+    let mut errors = Errors {
+        texts: Vec::from_iter(missing_groups),
+        codes: Vec::new(),
+    };
     let mut sizes: BTreeMap<i32, BTreeMap<TopicPartition, i64>> = BTreeMap::new();
     for (broker, directories) in directories {
         if let Some(directories) = errors.note(directories) {
@@ -292,7 +297,8 @@ async fn overview_of(
         partitions: Vec::new(),
         groups: Vec::new(),
         load: Load::default(),
-        errors: errors.0,
+        errors: errors.texts,
+        error_codes: errors.codes,
         taken,
         positions,
     };
@@ -453,23 +459,28 @@ fn missing_groups(metadata: &ClusterMetadata, running: &[i32], silent: &[i32]) -
         })
 }
 
-/// The texts of the first distinct errors.
-struct Errors(Vec<String>);
+/// The first distinct errors.
+struct Errors {
+    texts: Vec<String>,
+    codes: Vec<ErrorCode>,
+}
 
 impl Errors {
     const LIMIT: usize = 10;
 
     fn note<T>(&mut self, result: Result<T, ClientError>) -> Option<T> {
-        let error = match result {
+        let (error, code) = match result {
             Ok(value) => return Some(value),
             // Describe on the cluster lists all groups, including those that the user may not describe.
             Err(error) if error.code() == Some(ErrorCode::GROUP_AUTHORIZATION_FAILED) => {
-                "Groups that this user may not describe are left out.".to_owned()
+                let text = "Groups that this user may not describe are left out.";
+                (text.to_owned(), None)
             }
-            Err(error) => error.to_string(),
+            Err(error) => (error.to_string(), error.code()),
         };
-        if self.0.len() < Self::LIMIT && !self.0.contains(&error) {
-            self.0.push(error);
+        if self.texts.len() < Self::LIMIT && !self.texts.contains(&error) {
+            self.texts.push(error);
+            self.codes.extend(code);
         }
         None
     }

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_client::{ClientError, ErrorCode, NewPartitions, NewTopic, TopicResult};
+use ottla_types::text::counted;
 
 use super::{
     Shared,
@@ -175,7 +176,8 @@ fn report(
             }
             Some(Ok(())) => {
                 shared.created.lock().insert(Arc::clone(&wanted.source));
-                tracing::info!("[{flow}] Created the topic {remote} with {count} partitions");
+                let partitions = counted(count, "partition");
+                tracing::info!("[{flow}] Created the topic {remote} with {partitions}");
             }
             Some(Err(error)) if !is_recent || error.code() != Some(done_before) => {
                 let mut text = explain(remote, &error);

@@ -147,7 +147,7 @@ const RIGHTS: &[(&str, Actions)] = &[
         "why top",
         &[("", "Describe on the cluster, the topics and the groups")],
     ),
-    ("clients log-dirs tiering", &[("", DESCRIBE_CLUSTER)]),
+    ("log-dirs tiering", &[("", DESCRIBE_CLUSTER)]),
     (
         "cluster",
         &[("unregister", ALTER_CLUSTER), ("", DESCRIBE_CLUSTER)],

@@ -95,6 +95,9 @@ async fn watch(arguments: &Arguments, io: &Io) -> Result<i32, Exception> {
             for error in &overview.errors {
                 io.err.line(format_args!("warning: {}", printable(error)));
             }
+            for code in &overview.error_codes {
+                io.err.note_refusal(Some(*code));
+            }
         }
     }
     Ok(0)

@@ -46,7 +46,7 @@ pub(super) async fn check(
         let mut number = 0;
         while let Some(chunk) = chunks.next().await {
             let chunk = chunk.map_err(|error| unreadable(&error))?;
-            refuse_nul(&chunk, number)?;
+            refuse_nul(&chunk, number, Input::Json { keeps_partitions })?;
             for bytes in lines::split(&chunk) {
                 number += 1;
                 let record = json_record(unicode(bytes, number)?, number, keeps_partitions)?;

@@ -68,7 +68,7 @@ impl Sending<'_> {
                 }
             }
             if checks_encoding && self.settings.input != Input::Text {
-                refuse_nul(chunk, number)?;
+                refuse_nul(chunk, number, self.settings.input)?;
             }
             for bytes in lines::split(chunk) {
                 number += 1;
@@ -277,19 +277,24 @@ pub(super) fn unreadable(error: &io::Error) -> Exception {
 
 /// Refuses a chunk with a NUL byte. `lines_before` lines precede it. The whole chunk is checked before any of it is sent,
 /// since the first line of UTF-16 without a byte order mark may have no such byte.
-pub(super) fn refuse_nul(chunk: &[u8], lines_before: u64) -> Result<(), Exception> {
+pub(super) fn refuse_nul(chunk: &[u8], lines_before: u64, input: Input) -> Result<(), Exception> {
     if !chunk.contains(&0) {
         return Ok(());
     }
     let clean = lines::split(chunk).take_while(|line| !line.contains(&0));
     let number = lines_before + clean.count() as u64 + 1;
+    let other_way = match input {
+        Input::Json { .. } => "",
+        Input::Unspecified | Input::Text => {
+            " If the byte is intended, use `ottla produce --input text`."
+        }
+    };
     let outcome = match lines_before {
         0 => " Nothing was written.",
         _ => "",
     };
     let text = format!(
-        "Line {number} has a NUL byte, as UTF-16 without a byte order mark does. Save the file as UTF-8. If the byte is \
-         intended, use --input text.{outcome}"
+        "Line {number} has a NUL byte, as UTF-16 without a byte order mark does. Save the file as UTF-8.{other_way}{outcome}"
     );
     Err(Exception::new(SERIALIZATION, text))
 }
