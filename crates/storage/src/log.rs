@@ -199,7 +199,7 @@ impl Log {
     }
 
     /// The first offset of the log. In a tiered log, the records before
-    /// [`local_start_offset`](Self::local_start_offset) are only in the remote store.
+    /// [`local_start_offset`](Tiering::local_start_offset) are only in the remote store.
     #[must_use]
     pub fn log_start_offset(&self) -> Offset {
         Offset(self.published.log_start.load(Ordering::Acquire))

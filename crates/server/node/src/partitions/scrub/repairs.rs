@@ -248,7 +248,7 @@ impl Component<'_, Scrubber> {
         }
     }
 
-    /// Begins the attempt in a log directory that has waited longest. The caller ends it with [`Self::repair_fetched`].
+    /// Begins the attempt in a log directory that has waited longest. The caller ends it with [`Scrubber::repair_fetched`].
     pub(crate) fn take_repair(
         &self,
         now: Mono,
