@@ -144,7 +144,7 @@ pub struct Log {
     is_replicated: AtomicBool,
     /// Whether a broker repairs what a check finds, so that compaction can wait for that.
     is_repaired: AtomicBool,
-    /// Whether a broker looks for [changed files](Self::changed_files).
+    /// Whether a broker looks for [changed files](Repair::changed_files).
     is_hosted: AtomicBool,
     removed_records: Mutex<unread::Removed>,
     marker_searches: Mutex<Vec<read::outcomes::MarkerSearch>>,

@@ -158,8 +158,8 @@ pub enum OpenMode {
     Tiered,
     /// Like `Plain`, without a segment list. For the metadata log, whose owner checks and moves the files itself.
     Unlisted,
-    /// A broker's log that has other replicas. Its end is checked more strictly, a loss is noted in [`Repair::incomplete`], and
-    /// unreadable bytes count as damaged.
+    /// A broker's log that has other replicas. Its end is checked more strictly, a loss is noted in
+    /// [`Repair::incomplete`](super::Repair::incomplete), and unreadable bytes count as damaged.
     Replica(ReplicaState, Evidence),
     /// Like `Replica`, for a log without other replicas. Its stored high watermark must cover only synced records. The log
     /// ends no earlier, and damage before that offset becomes a hole.

@@ -31,7 +31,7 @@ impl Log {
     /// may end before it. Returns the end of the log. The records do not come back after a power cut.
     ///
     /// If `offset` lies in the remote part of a tiered log, the producer state there is unknown. The
-    /// log is emptied and ends at its start offset, until [`restart_after_remote`](Tiering::restart_after_remote)
+    /// log is emptied and ends at its start offset, until [`restart_after_remote`](super::Tiering::restart_after_remote)
     /// or replication fills it again.
     ///
     /// The recovery point and the log start offset that the caller stored must be lowered to the

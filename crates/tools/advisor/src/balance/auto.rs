@@ -160,7 +160,7 @@ impl Balancer<'_> {
     /// The state of the automatic mode. There is none if the mode is off, or if no broker supports it.
     ///
     /// # Errors
-    /// The errors of [`Admin::describe_configs`], and [`BalanceError::UnreadableState`].
+    /// The errors of [`Admin::describe_configs`](ottla_client::Admin::describe_configs), and [`BalanceError::UnreadableState`].
     pub async fn automatic_status(self) -> Result<Option<Status>, BalanceError> {
         let Some(text) = self.read_record(state::NAME, None).await? else {
             return Ok(None);
@@ -181,7 +181,8 @@ impl Balancer<'_> {
     /// that were under way have then been reverted.
     ///
     /// # Errors
-    /// The errors of [`Admin::alter_configs`] and [`Balancer::automatic_status`], and [`BalanceError::ModeNotApplied`].
+    /// The errors of [`Admin::alter_configs`](ottla_client::Admin::alter_configs) and [`Balancer::automatic_status`], and
+    /// [`BalanceError::ModeNotApplied`].
     pub async fn set_automatic_mode(self, mode: Mode) -> Result<Option<Status>, BalanceError> {
         let all_brokers = ConfigResource::new(ConfigResource::BROKER, "");
         let change = [AlterConfig::set(MODE_KEY, mode.name())];

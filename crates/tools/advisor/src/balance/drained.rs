@@ -9,7 +9,7 @@ impl Balancer<'_> {
     /// Lets a drained broker get new replicas again. No replica moves back before the next balance.
     ///
     /// # Errors
-    /// The errors of [`Admin::alter_configs`], and [`BalanceError::Unfinished`] while a run drains the broker.
+    /// The errors of [`Admin::alter_configs`](ottla_client::Admin::alter_configs), and [`BalanceError::Unfinished`] while a run drains the broker.
     pub async fn undo_drain(self, broker: i32) -> Result<(), BalanceError> {
         match self.unfinished_run().await? {
             Some(run) if run.goal.emptied().contains(&broker) => {

@@ -204,7 +204,7 @@ impl Balancer<'_> {
     /// The run that has not ended, if there is one.
     ///
     /// # Errors
-    /// The errors of [`Admin::describe_configs`], and [`BalanceError::Unreadable`].
+    /// The errors of [`Admin::describe_configs`](ottla_client::Admin::describe_configs), and [`BalanceError::Unreadable`].
     pub async fn unfinished_run(self) -> Result<Option<Run>, BalanceError> {
         let text = self.read_record(NAME, None).await?;
         text.as_deref().map(Run::decode).transpose()

@@ -107,7 +107,8 @@ impl Balancer<'_> {
     /// The brokers, and the places, sizes and traffic of all replicas. Measuring the traffic takes a second.
     ///
     /// # Errors
-    /// The errors of [`Admin::brokers`], and the first of [`Admin::describe_log_dirs`].
+    /// The errors of [`Admin::brokers`](ottla_client::Admin::brokers), and the first of
+    /// [`Admin::describe_log_dirs`](ottla_client::Admin::describe_log_dirs).
     pub async fn layout(self) -> Result<Layout, ClientError> {
         let ongoing = self.admin.list_partition_reassignments().await?;
         let metadata = self.admin.describe_all_partitions().await?;

@@ -271,7 +271,8 @@ impl Directories {
         evidence
     }
 
-    /// Creates the directory of an open log again if it is gone, and calls [`Repair::leave_changed_files`].
+    /// Creates the directory of an open log again if it is gone, and calls
+    /// [`Repair::leave_changed_files`](ottla_storage::partition::Repair::leave_changed_files).
     pub(crate) fn leave_changed_files(
         &self,
         now: Now,
