@@ -36,7 +36,8 @@ pub(super) fn start(shared: &Arc<Shared>, failure: &Failure) -> io::Result<Servi
 }
 
 fn run(shared: &Arc<Shared>, stop: &Stop) {
-    let (mut balancer, mut pause) = (AutoBalancer::default(), STEP_INTERVAL);
+    let mut balancer = AutoBalancer::default();
+    let mut pause = STEP_INTERVAL;
     while !stop.is_requested_within(std::mem::replace(&mut pause, STEP_INTERVAL)) {
         if AutoBalancer::is_needed(&**shared)
             && let Err(error) = stop.run(steps(shared, &mut balancer))

@@ -44,7 +44,8 @@ pub async fn list_offsets(
         topics: topics.collect(),
         ..ListOffsetsRequest::default()
     };
-    let (reply, mut offsets) = (leader.call(&request).await?, PartitionResults::new());
+    let reply = leader.call(&request).await?;
+    let mut offsets = PartitionResults::new();
     for topic in reply.decode(ListOffsetsResponse::decode)?.topics {
         let name: Arc<str> = Arc::from(&*topic.name);
         for it in topic.partitions {

@@ -29,7 +29,7 @@ impl TimedOut {
         Self { text, awaited }
     }
 
-    /// What the call was waiting for.
+    /// The event that did not happen before the deadline.
     #[must_use]
     pub const fn awaited(&self) -> Awaited {
         self.awaited

@@ -248,7 +248,8 @@ impl TopicTail {
         mut apply: impl FnMut(&PartitionBatches) -> Result<(), ClientError>,
     ) -> BTreeMap<i32, Failure> {
         let partitions = Vec::from_iter(self.unfinished(read).map(|it| self.partition(it)));
-        let (mut wanted, mut errors) = (Vec::new(), BTreeMap::new());
+        let mut wanted = Vec::new();
+        let mut errors = BTreeMap::new();
         for partition in &partitions {
             let index = partition.partition.0;
             match PartitionReader::new(&self.fetcher, metadata, partition, self.topic_id) {

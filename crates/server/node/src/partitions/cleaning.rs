@@ -153,7 +153,8 @@ impl<'a> Component<'a, Cleaning> {
 
     /// Implements [`Node::uncleanable_logs`](crate::Node::uncleanable_logs).
     pub(crate) fn uncleanable_logs(&self, directory: Uuid) -> usize {
-        let (failed, hosted) = (self.own.uncleanable.lock().clone(), self.hosted.map.load());
+        let failed = self.own.uncleanable.lock().clone();
+        let hosted = self.hosted.map.load();
         let compacted = hosted
             .iter()
             .filter(|it| it.directory() == directory && it.config().cleanup.compact);
@@ -255,7 +256,8 @@ impl<'a> Component<'a, Cleaning> {
 
     /// Keeps the cleaners away from a log while its segments are replaced. `None` if one has it.
     pub(super) fn claim_log(&self, partition: &Partition) -> Option<LogClaim<'a>> {
-        let (cleaning, id) = (self.own, partition.id());
+        let cleaning = self.own;
+        let id = partition.id();
         let is_free = cleaning.state.lock().in_progress.insert(id);
         is_free.then(|| LogClaim { cleaning, id })
     }

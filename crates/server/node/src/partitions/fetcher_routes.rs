@@ -139,7 +139,8 @@ impl Component<'_, FetcherRoutes> {
 
     /// `num.replica.fetchers`, if the operator has set it.
     pub(crate) fn configured_fetchers(&self) -> Option<usize> {
-        let (routes, count) = (&self.own, self.hosted.context.config().replication.fetchers);
+        let routes = &self.own;
+        let count = self.hosted.context.config().replication.fetchers;
         let sets = |name: &str| {
             stored_config(&self.hosted.context.image(), ConfigKind::BROKER, name)
                 .contains_key(FETCHERS)

@@ -109,7 +109,8 @@ impl Component<'_, LogReports> {
     pub(super) fn report_logs(&self, now: Mono, out: &mut Vec<Output>) {
         let mut damaged = self.hosted.scrubber.damaged();
         let state = &mut *self.own.state.lock();
-        let (image, local) = (self.hosted.context.image(), self.hosted.context.node_id());
+        let image = self.hosted.context.image();
+        let local = self.hosted.context.node_id();
         let record_of = |id: &ReplicaId| {
             let record = image.topics().partition(id.0, id.1);
             record.filter(|it| it.replicas.len() > 1 && it.replicas.contains(&local))

@@ -361,7 +361,8 @@ impl Component<'_, Losses> {
 
     /// The losses that no operator has acknowledged, the newest first.
     pub(super) fn open_losses(&self) -> Vec<OpenLoss> {
-        let (image, state) = (self.hosted.context.image(), self.own.0.lock());
+        let image = self.hosted.context.image();
+        let state = self.own.0.lock();
         let all = state.partitions().into_iter().flat_map(|id| state.of(id));
         let mut open = Vec::from_iter(all.filter(Loss::is_open).filter_map(|loss| {
             Some(OpenLoss {

@@ -41,7 +41,8 @@ impl Component<'_, Cleaning> {
 
     /// The offset from which on a compaction keeps all tombstones and markers.
     pub(super) fn first_needed_deletion(&self, id: ReplicaId) -> Offset {
-        let (image, others) = (self.hosted.context.image(), self.own.others.lock());
+        let image = self.hosted.context.image();
+        let others = self.own.others.lock();
         let record = image.topics().partition(id.0, id.1);
         if record.is_none_or(|it| {
             it.replicas
@@ -79,7 +80,8 @@ impl Component<'_, Cleaning> {
 
     /// Prepares the questions to the other replicas, as often as the cleaner looks for work.
     pub(in crate::partitions) fn review_cleaned_offsets(&self, now: Mono, out: &mut Vec<Output>) {
-        let (image, others) = (self.hosted.context.image(), &mut *self.own.others.lock());
+        let image = self.hosted.context.image();
+        let others = &mut *self.own.others.lock();
         if now < others.next_questions || image.cluster().brokers().nth(1).is_none() {
             return;
         }

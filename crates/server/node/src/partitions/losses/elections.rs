@@ -65,7 +65,9 @@ impl Component<'_, Losses> {
         else {
             return None;
         };
-        let (id, log, image) = (partition.id(), partition.log(), self.hosted.context.image());
+        let id = partition.id();
+        let log = partition.log();
+        let image = self.hosted.context.image();
         let offsets = partition.committed_from(end);
         // A leader that has copied a compacted log does not know the epochs whose batches were all removed. Its next epoch
         // still begins after their offsets, and it has no other batch in their place.

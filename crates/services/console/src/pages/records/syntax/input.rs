@@ -58,7 +58,8 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
         let mut specification = HEXLOWER.specification();
         specification.wrap.width = 2;
         specification.wrap.separator = " ".to_owned();
-        specification.encoding().expect("a valid specification")
+        let encoding = specification.encoding();
+        encoding.expect("a space is no hexadecimal digit, and a byte has two digits")
     });
     let mut text = SPACED.encode(bytes);
     text.pop();
