@@ -10,8 +10,11 @@ use ottla_records::{
     validate::{Rules, validate_produce_batch},
 };
 use ottla_storage::{
-    Log, LogConfig, OpenState, close_together,
-    directory::{LogDirectory, OffsetCheckpoint, PartitionDirectory, PartitionOffsets, Role},
+    Log, LogConfig, OpenState,
+    broker::{
+        close_together,
+        directory::{LogDirectory, OffsetCheckpoint, PartitionDirectory, PartitionOffsets, Role},
+    },
     fs::{FileSystem, OsFileSystem},
 };
 use ottla_types::{

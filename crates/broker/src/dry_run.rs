@@ -18,7 +18,7 @@ use ottla_metadata::{Image, state::supported_features};
 use ottla_node::open_storage;
 use ottla_quorum::{METADATA_DIRECTORY, check_feature_level};
 use ottla_storage::{
-    directory::{DirectoryError, Layout},
+    broker::directory::{DirectoryError, Layout},
     fs::{FileSystem, OsFileSystem},
 };
 use ottla_types::extensions::files;

@@ -4,7 +4,7 @@ use std::{io, net::SocketAddr};
 
 use ottla_node::{DirectoryError, FormatError};
 use ottla_quorum::MetadataLogError;
-use ottla_storage::directory::DirectoryError as StorageDirectoryError;
+use ottla_storage::broker::directory::DirectoryError as StorageDirectoryError;
 
 /// Why a node did not start, or did not stop cleanly.
 #[derive(Debug, thiserror::Error)]

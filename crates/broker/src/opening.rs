@@ -10,8 +10,8 @@ use ottla_node::{Directories, Loggers, Node, OpenedStorage};
 use ottla_protocol::metadata::MetadataRecord;
 use ottla_quorum::{Quorum, QuorumStart};
 use ottla_storage::{
+    broker::journal::{Recovered, WrittenBack},
     fs::FileSystem,
-    journal::{Recovered, WrittenBack},
 };
 use ottla_types::BrokerEpoch;
 use tracing::{error, info, warn};
@@ -152,7 +152,7 @@ pub(crate) fn abandon_start(directories: &Directories, registered: BrokerEpoch) 
 #[doc(hidden)]
 #[must_use]
 pub fn absolute_directories(config: &BrokerConfig) -> String {
-    let layout = ottla_storage::directory::Layout::of(config);
+    let layout = ottla_storage::broker::directory::Layout::of(config);
     let absolute = |path: &Path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let paths = layout.all().map(|it| absolute(it).display().to_string());
     Vec::from_iter(paths).join(", ")

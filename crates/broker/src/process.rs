@@ -4,7 +4,7 @@ use std::{collections::VecDeque, time::Duration};
 
 use ottla_config::Roles;
 use ottla_metrics::{Scrape, catalog::process};
-use ottla_storage::fs::OpenFiles;
+use ottla_storage::broker::OpenFiles;
 use ottla_types::{Mono, Saturate};
 use parking_lot::Mutex;
 use rustix::{

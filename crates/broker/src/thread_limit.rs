@@ -3,7 +3,7 @@
 use std::{io, thread};
 
 use ottla_config::BrokerConfig;
-use ottla_storage::directory::Layout;
+use ottla_storage::broker::directory::Layout;
 use ottla_types::Saturate;
 use rustix::process::{Resource, getrlimit};
 

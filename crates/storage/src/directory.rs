@@ -14,12 +14,12 @@
 //! use std::{path::Path, sync::Arc};
 //!
 //! use ottla_storage::{
-//!     BrokerEpoch, BrokerId, TopicPartition, Uuid,
-//!     directory::{Expected, Identity, LogDirectory, meta_properties},
+//!     broker::{BrokerEpoch, BrokerId, TopicPartition, Uuid},
+//!     broker::directory::{Expected, Identity, LogDirectory, meta_properties},
 //!     fs::MemoryFileSystem,
 //! };
 //!
-//! # fn main() -> Result<(), ottla_storage::directory::DirectoryError> {
+//! # fn main() -> Result<(), ottla_storage::broker::directory::DirectoryError> {
 //! let fs = Arc::new(MemoryFileSystem::new());
 //! let identity = Identity {
 //!     cluster_id: "0Fk0ga06Tb2VoeKiDpcKAg".to_owned(),
@@ -48,16 +48,13 @@ pub(crate) mod batches;
 pub mod checkpoint;
 mod clean_shutdown;
 mod error;
-#[doc(hidden)]
 pub mod incomplete;
 pub mod inventory;
-#[doc(hidden)]
 pub mod kept;
 mod layout;
 pub mod meta_properties;
 pub mod partition_metadata;
 mod partition_name;
-#[doc(hidden)]
 pub mod scrub_state;
 mod standalone;
 mod start_copy;

@@ -7,14 +7,14 @@
 //! F2  written bytes survive a power cut only after `File::sync_data`; names only after `sync_dir`
 
 mod memory;
-mod open_files;
-mod os;
+pub(crate) mod open_files;
+pub(crate) mod os;
 mod platform;
 mod precedence;
-mod reason;
+pub(crate) mod reason;
 pub(crate) mod release;
-mod reserve;
-mod space;
+pub(crate) mod reserve;
+pub(crate) mod space;
 mod stalling;
 
 use std::{
@@ -29,26 +29,12 @@ use std::{
 
 pub(crate) use self::platform::WritebackWatch;
 pub use memory::{Crash, CrashPoint, MemoryFileSystem, enumerate_crashes};
-pub use open_files::{Evictions, OpenFiles};
-pub(crate) use open_files::{Slots, is_no_descriptor};
+pub(crate) use open_files::{OpenFiles, Slots, is_no_descriptor};
 pub use os::OsFileSystem;
 pub(crate) use precedence::{Background, SHARED_STEP};
-#[doc(hidden)]
-pub use reason::Reason;
-#[doc(hidden)]
-pub use reserve::ReserveFile;
-#[doc(hidden)]
-pub use space::{Account, Balance, Counting, Footprint, Volume};
+pub(crate) use reason::Reason;
+pub(crate) use space::{Counting, Footprint, Volume};
 pub use stalling::{Call, Stall, StallingFileSystem};
-
-/// Like [`std::fs::File::sync_all`], but also works on the volumes of macOS that lack `F_FULLFSYNC`.
-///
-/// # Errors
-/// The operating system's error.
-#[doc(hidden)]
-pub fn sync_all(file: &std::fs::File) -> io::Result<()> {
-    platform::sync_directory(file)
-}
 
 /// How a file is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -29,30 +29,28 @@
 //! | test without a disk, or with power cuts | [`EventLogOptions::file_system`] |
 //! | build a key-value store | the crate's README, and the example `key_value` |
 //!
-//! The modules are for brokers and their tools. [`partition`] has the engine below `EventLog`.
+//! [`Log`] is the engine below `EventLog`, for your own timestamps, compression and truncation.
 
-pub mod directory;
+pub mod broker;
+mod directory;
 mod event_log;
 mod fault;
 mod file_names;
 pub mod fs;
-pub mod journal;
+mod journal;
 mod log;
-pub mod partition;
-pub mod snapshot;
+mod snapshot;
 
 pub use event_log::{
     Event, EventLog, EventLogError, EventLogOptions, Events, Interrupt, Keep, Record,
 };
 pub use fault::Fault;
-#[doc(hidden)]
-pub use log::{
-    ChangedFiles, DamagedSegment, DeletedRecords, Evidence, FetchRead, Patch, ReplicaState,
-    SegmentCheck, SegmentRepair, SetAside, Unread, is_empty_batch, last_empty_batch, suspicions,
-    without_empty_batches,
-};
+pub use log::{CleanTools, Log, LogConfig, OffsetMap, OpenState};
 #[doc(no_inline)]
-pub use partition::*;
+pub use {
+    ottla_records::{OutputLimit, RecordDraft},
+    ottla_types::{Now, Offset},
+};
 
 /// Runs the program in the README as a doctest.
 #[cfg(doctest)]

@@ -9,7 +9,8 @@ use std::{
 };
 
 use ottla_storage::{
-    Log, LogConfig, Now, Offset, OpenError, RecordDraft,
+    Log, LogConfig, Now, Offset, RecordDraft,
+    broker::OpenError,
     fs::{FileSystem as _, OsFileSystem},
 };
 use parking_lot::Mutex;

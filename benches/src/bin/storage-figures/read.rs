@@ -7,7 +7,7 @@ use ottla_benches::{
     figures::{float, median},
 };
 use ottla_records::BatchView;
-use ottla_storage::{FetchRead, Log};
+use ottla_storage::{Log, broker::FetchRead};
 use ottla_types::{Offset, Saturate};
 
 use crate::{

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ottla_storage::{directory::meta_properties::MetaProperties, fs::FileSystem};
+use ottla_storage::{broker::directory::meta_properties::MetaProperties, fs::FileSystem};
 use ottla_types::text::{Quoted, counted, joined};
 use tempfile::TempDir;
 

@@ -10,7 +10,10 @@ use std::{
     sync::Arc,
 };
 
-use ottla_storage::fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles, Volume};
+use ottla_storage::{
+    broker::{OpenFiles, Volume},
+    fs::{Access, DirEntry, File, FileSystem, Lock, Metadata},
+};
 
 /// Wraps a file system, or one of its files.
 #[derive(Debug)]

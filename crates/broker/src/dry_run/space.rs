@@ -2,7 +2,10 @@
 
 use std::{io, path::Path};
 
-use ottla_storage::fs::{Counting, FileSystem as _, OsFileSystem};
+use ottla_storage::{
+    broker::Counting,
+    fs::{FileSystem as _, OsFileSystem},
+};
 use ottla_types::extensions::files;
 
 use crate::error::StartError;

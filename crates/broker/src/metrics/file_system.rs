@@ -17,8 +17,8 @@ use ottla_metrics::{
 };
 use ottla_quorum::METADATA_DIRECTORY;
 use ottla_storage::{
-    fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles, Volume},
-    journal::JOURNAL,
+    broker::{OpenFiles, Volume, journal::JOURNAL},
+    fs::{Access, DirEntry, File, FileSystem, Lock, Metadata},
 };
 use ottla_types::{Mono, sharded::Sharded};
 use parking_lot::Mutex;

@@ -9,7 +9,10 @@ use std::{sync::Arc, time::Duration};
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 use ottla_config::BrokerConfig;
 use ottla_node::{CleaningFault, CleaningJob, Node, Partition};
-use ottla_storage::{CleanError, Cleaned, OffsetMap};
+use ottla_storage::{
+    OffsetMap,
+    broker::{CleanError, Cleaned},
+};
 use ottla_types::{Saturate, text::by_count};
 use tracing::{error, info, warn};
 

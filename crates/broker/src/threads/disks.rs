@@ -17,7 +17,7 @@ use std::{
 
 use ottla_config::BrokerConfig;
 use ottla_node::{CoordinatorTask, Directory, Node, Partition, metrics::DirectoryMetrics};
-use ottla_storage::StorageError;
+use ottla_storage::broker::StorageError;
 use ottla_types::Uuid;
 use parking_lot::Mutex;
 use tracing::{error, info, warn};

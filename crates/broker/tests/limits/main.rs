@@ -22,7 +22,10 @@ use ottla_protocol::{
     },
     parse_response,
 };
-use ottla_storage::fs::{Call, OpenFiles, OsFileSystem, StallingFileSystem};
+use ottla_storage::{
+    broker::OpenFiles,
+    fs::{Call, OsFileSystem, StallingFileSystem},
+};
 use ottla_test_wait as wait;
 use ottla_testkit::{batch, fetch_request, produce_request, records_of};
 use ottla_types::{ErrorCode, WallMs};

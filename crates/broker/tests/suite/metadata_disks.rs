@@ -6,8 +6,9 @@ use ottla_advisor::health::Monitor;
 use ottla_broker::{AdminDefaults, Broker, Options};
 use ottla_client::{Admin, ClientConfig};
 use ottla_config::Sources;
-use ottla_storage::fs::{
-    Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles, OsFileSystem,
+use ottla_storage::{
+    broker::OpenFiles,
+    fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OsFileSystem},
 };
 use ottla_test_wait as wait;
 

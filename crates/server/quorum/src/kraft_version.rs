@@ -14,7 +14,7 @@ use ottla_metadata::{
 use ottla_protocol::messages::{VotersRecord, voters_record::Voter};
 use ottla_raft::{Input, ReplicaKey};
 use ottla_records::control::{ControlType, control_batch};
-use ottla_storage::snapshot;
+use ottla_storage::broker::snapshot;
 use ottla_types::{ErrorCode, Now};
 
 use super::{

@@ -17,9 +17,12 @@ use ottla_metadata::{VersionedRecord, state::FinalizedFeatures};
 use ottla_raft::{EpochStart, LogState};
 use ottla_records::{BatchBuilder, BatchView, Decompressor, RecordDraft, batches};
 use ottla_storage::{
-    Cut, Log, LogConfig, LogSlice, OpenState, SetAside,
-    fs::{FileSystem, Footprint},
-    snapshot::{self, SnapshotId},
+    Log, LogConfig, OpenState,
+    broker::{
+        Cut, Footprint, LogSlice, SetAside,
+        snapshot::{self, SnapshotId},
+    },
+    fs::FileSystem,
 };
 use ottla_types::{LeaderEpoch, Mono, Now, Offset, Saturate, WallMs};
 use tracing::{info, warn};
@@ -124,7 +127,7 @@ impl MetadataLog {
             Arc::clone(&fs),
             directory.to_owned(),
             config,
-            start.in_mode(ottla_storage::OpenMode::Unlisted),
+            start.in_mode(ottla_storage::broker::OpenMode::Unlisted),
         )
         .map_err(MetadataLogError::of_storage)?;
         if let Some(newest) = snapshots.last()

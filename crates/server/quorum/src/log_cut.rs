@@ -2,7 +2,7 @@
 
 use std::{fmt, path::PathBuf};
 
-use ottla_storage::Cut;
+use ottla_storage::broker::Cut;
 
 /// A log that was truncated before a corrupt or incomplete batch when it was opened.
 #[derive(Clone, Debug, PartialEq, Eq)]

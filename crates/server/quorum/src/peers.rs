@@ -8,7 +8,7 @@ use ottla_raft::{
     Destination, Input, Outcome, Request, RequestId, Response, SnapshotId as RaftSnapshotId,
 };
 use ottla_records::batches;
-use ottla_storage::snapshot::SnapshotId;
+use ottla_storage::broker::snapshot::SnapshotId;
 use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, RequestToken, Saturate};
 
 use super::{

@@ -12,7 +12,7 @@ use ottla_protocol::{
 };
 use ottla_raft::{ElectionState, ReplicaKey};
 use ottla_records::control::{ControlType, control_batch};
-use ottla_storage::{fs::FileSystem, snapshot};
+use ottla_storage::{broker::snapshot, fs::FileSystem};
 use ottla_types::{BrokerId, LeaderEpoch, Offset, Uuid, WallMs};
 use ottla_wire::Writer;
 

@@ -7,7 +7,7 @@
 use std::{path::PathBuf, sync::Arc};
 
 use ottla_metadata::Image;
-use ottla_storage::snapshot;
+use ottla_storage::broker::snapshot;
 use ottla_types::Now;
 use tracing::{error, warn};
 

@@ -8,7 +8,7 @@
 
 use std::{path::Path, sync::Arc, time::Duration};
 
-use ottla_storage::fs::{FileSystem, ReserveFile};
+use ottla_storage::{broker::ReserveFile, fs::FileSystem};
 use ottla_types::{Mono, Now};
 
 use super::log::MetadataLogError;

@@ -183,6 +183,14 @@ impl FileSystem for OsFileSystem {
     }
 }
 
+/// Like [`std::fs::File::sync_all`], but also works on the volumes of macOS that lack `F_FULLFSYNC`.
+///
+/// # Errors
+/// The operating system's error.
+pub fn sync_all(file: &fs::File) -> io::Result<()> {
+    platform::sync_directory(file)
+}
+
 impl Lock for platform::FileLock {}
 
 #[derive(Debug)]

@@ -133,7 +133,7 @@ fn one_commit_makes_many_logs_durable() {
 
 #[test]
 fn a_commit_that_reads_earlier_batches_from_the_disk_ends_their_trust() {
-    use crate::{FetchRead, fs::Access};
+    use crate::{fs::Access, log::FetchRead};
     let home = Home::new(SMALLEST);
     let log = home.make("t-0");
     append(&log, "a");

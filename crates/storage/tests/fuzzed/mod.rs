@@ -4,15 +4,18 @@ use std::{io::IoSlice, sync::Arc};
 
 use ottla_records::{HEADER_LEN, any_batches, crc32c, recompute_crc};
 use ottla_storage::{
-    Log, LogConfig, OpenState, ReplicaState,
-    directory::{
-        incomplete::Incomplete,
-        inventory::{DirectoryHistory, ReplicaList},
-        kept::KeptFile,
-        scrub_state::ScrubState,
+    Log, LogConfig, OpenState,
+    broker::{
+        ReplicaState,
+        directory::{
+            incomplete::Incomplete,
+            inventory::{DirectoryHistory, ReplicaList},
+            kept::KeptFile,
+            scrub_state::ScrubState,
+        },
+        journal::{JOURNAL, Leftover},
     },
     fs::{Access, FileSystem, MemoryFileSystem},
-    journal::{JOURNAL, Leftover},
 };
 use ottla_types::Offset;
 
@@ -82,9 +85,9 @@ fn check_replica(fs: MemoryFileSystem, start: OpenState) {
         Arc::clone(&disk),
         DIR.into(),
         LogConfig::default(),
-        start.in_mode(ottla_storage::OpenMode::Replica(
+        start.in_mode(ottla_storage::broker::OpenMode::Replica(
             state,
-            ottla_storage::Evidence::default(),
+            ottla_storage::broker::Evidence::default(),
         )),
     )
     .unwrap();
@@ -226,7 +229,7 @@ pub(crate) fn inventory(data: &[u8]) {
 }
 
 fn handover(data: &[u8]) {
-    use ottla_storage::directory::inventory::handover::{read, write};
+    use ottla_storage::broker::directory::inventory::handover::{read, write};
     let (fs, root) = (MemoryFileSystem::new(), std::path::Path::new("/"));
     fs.replace(&root.join("ottla.handover"), data).unwrap();
     if let Ok(entries) = read(&fs, root) {

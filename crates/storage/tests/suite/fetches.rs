@@ -7,7 +7,8 @@ use ottla_records::{
     validate::{Rules, validate_produce_batch},
 };
 use ottla_storage::{
-    FetchRead, Log, LogConfig, OpenState,
+    Log, LogConfig, OpenState,
+    broker::FetchRead,
     fs::{Access, FileSystem as _, OsFileSystem},
 };
 use ottla_types::{LeaderEpoch, Mono, Now, Offset, WallMs};

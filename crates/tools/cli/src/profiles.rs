@@ -175,7 +175,7 @@ impl Profiles {
             .create(&self.directory)?;
         let mut file = NamedTempFile::new_in(&self.directory)?;
         file.write_all(bytes)?;
-        ottla_storage::fs::sync_all(file.as_file())?;
+        ottla_storage::broker::sync_all(file.as_file())?;
         if replaces {
             file.persist(path)?;
         } else {

@@ -10,8 +10,9 @@ use std::{
     },
 };
 
-use ottla_storage::fs::{
-    Access, Crash, DirEntry, File, FileSystem, Lock, MemoryFileSystem, Metadata, OpenFiles,
+use ottla_storage::{
+    broker::OpenFiles,
+    fs::{Access, Crash, DirEntry, File, FileSystem, Lock, MemoryFileSystem, Metadata},
 };
 
 /// A file system of several disks in memory. Clones share the files.
@@ -110,7 +111,7 @@ impl Volumes {
 }
 
 impl FileSystem for Volumes {
-    fn volume(&self, path: &Path) -> io::Result<Option<ottla_storage::fs::Volume>> {
+    fn volume(&self, path: &Path) -> io::Result<Option<ottla_storage::broker::Volume>> {
         self.plugged_disk(path)?.volume(path)
     }
 

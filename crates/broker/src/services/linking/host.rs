@@ -12,7 +12,7 @@ use ottla_metadata::{
     state::{ConfigKind, Topic},
 };
 use ottla_node::{Node, Partition};
-use ottla_storage::ReadError;
+use ottla_storage::broker::ReadError;
 use ottla_types::{
     LeaderEpoch, Mono, Offset,
     cluster_mirror::{CopyOf, LINK, MirrorState, STATE},

@@ -10,7 +10,7 @@ use ottla_protocol::messages::{
     describe_producers_request::TopicRequest,
     describe_producers_response::{PartitionResponse, ProducerState, TopicResponse},
 };
-use ottla_storage::ProducerState as Known;
+use ottla_storage::broker::ProducerState as Known;
 use ottla_types::{ErrorCode, ProducerId};
 
 use crate::{

@@ -12,7 +12,7 @@ use ottla_protocol::messages::{
     txn_offset_commit_request::TxnOffsetCommitRequestTopic,
     txn_offset_commit_response::{TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic},
 };
-use ottla_storage::{UnverifiedBatch, Verification, VerificationGuard};
+use ottla_storage::broker::{UnverifiedBatch, Verification, VerificationGuard};
 use ottla_transactions::Producer;
 use ottla_types::{ErrorCode, PartitionIndex, ProducerEpoch, ProducerId, Saturate};
 

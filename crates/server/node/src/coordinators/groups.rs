@@ -26,7 +26,7 @@ use ottla_protocol::{
 };
 use ottla_quorum::{ForwardedClient, MetadataCommand, MetadataRequest};
 use ottla_shares::{Request, SharePartitionKey};
-use ottla_storage::Verification;
+use ottla_storage::broker::Verification;
 use ottla_transactions::Producer;
 use ottla_types::{ErrorCode, Mono, Now, Offset, PartitionIndex, RequestToken, TopicId};
 

@@ -9,7 +9,7 @@
 use std::{error::Error, sync::Arc, time::Duration};
 
 use ottla_records::{AnyBatch, Decompressor, any_batches, control::EndTxnMarker};
-use ottla_storage::FetchRead;
+use ottla_storage::broker::FetchRead;
 use ottla_types::{ErrorCode, Now, Offset, ProducerId, RequestToken, text::counted};
 use tracing::{error, info, warn};
 

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ottla_storage::StorageError;
+use ottla_storage::broker::StorageError;
 use ottla_types::{ErrorCode, Now, Offset, Uuid};
 
 use super::Node;

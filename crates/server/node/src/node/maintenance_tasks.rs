@@ -6,7 +6,10 @@
 use std::sync::Arc;
 
 use ottla_protocol::scrub_report::ScrubReport;
-use ottla_storage::{Cleaned, OffsetMap, StorageError};
+use ottla_storage::{
+    OffsetMap,
+    broker::{Cleaned, StorageError},
+};
 use ottla_types::{Now, Uuid};
 
 use super::Node;

@@ -6,7 +6,11 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use ottla_storage::{ChangedFiles, Log, StorageError, directory::inventory::ReplicaId, fs::File};
+use ottla_storage::{
+    Log,
+    broker::{ChangedFiles, StorageError, directory::inventory::ReplicaId},
+    fs::File,
+};
 use ottla_types::{
     Mono, Now, Uuid,
     text::{Escaped, counted},

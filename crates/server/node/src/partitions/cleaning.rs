@@ -14,7 +14,8 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_records::OutputLimit;
 use ottla_storage::{
-    CleanError, CleanTools, Cleaned, Dirtiness, OffsetMap, StorageError, next_to_clean,
+    CleanTools, OffsetMap,
+    broker::{CleanError, Cleaned, Dirtiness, StorageError, next_to_clean},
 };
 use ottla_types::{Now, Offset, PartitionIndex, TopicId, Uuid};
 use parking_lot::Mutex;

@@ -54,15 +54,17 @@ use ottla_config::{BrokerConfig, TopicConfig};
 use ottla_quorum::LogCut;
 use ottla_storage::{
     Fault, Log, LogConfig, OpenState,
-    directory::{
-        DirectoryError as StorageDirectoryError, LogDirectory, PartitionDirectory,
-        PartitionOffsets,
-        inventory::{DirectoryHistory, topic_use::StoredUse},
-        kept::KeptReplicas,
-        scrub_state::ScrubState,
+    broker::{
+        directory::{
+            DirectoryError as StorageDirectoryError, LogDirectory, PartitionDirectory,
+            PartitionOffsets,
+            inventory::{DirectoryHistory, topic_use::StoredUse},
+            kept::KeptReplicas,
+            scrub_state::ScrubState,
+        },
+        journal::Journal,
     },
     fs::FileSystem,
-    journal::Journal,
 };
 use ottla_types::{BrokerEpoch, BrokerId, Now, Offset, TopicId, TopicPartition, Uuid};
 use parking_lot::Mutex;

@@ -7,8 +7,8 @@
 use std::io::{self, IoSlice};
 
 use ottla_storage::{
-    StorageError,
-    fs::{Access, Account, Footprint},
+    broker::{Account, Footprint, StorageError},
+    fs::Access,
 };
 use ottla_types::{Mono, Now, extensions::files};
 use tracing::debug;

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use ottla_metadata::state::LeaderRecoveryState;
-use ottla_storage::directory::inventory::handover;
+use ottla_storage::broker::directory::inventory::handover;
 use ottla_types::{BrokerId, LeaderEpoch, Offset};
 use tracing::warn;
 

@@ -1,6 +1,6 @@
 //! The journals of the log directories: when they are created and emptied.
 //!
-//! A journal makes appends to all partitions of a log directory durable with one sync. `ottla_storage::journal`
+//! A journal makes appends to all partitions of a log directory durable with one sync. `ottla_storage::broker::journal`
 //! has its format and its invariants.
 //!
 //! O1  the journal of a log directory is recovered before any log in it is opened (`open_storage`)
@@ -14,7 +14,10 @@ use std::sync::Arc;
 
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
-use ottla_storage::{Log, StorageError, journal::WRITE_BEHIND_BYTES, sync_together};
+use ottla_storage::{
+    Log,
+    broker::{StorageError, journal::WRITE_BEHIND_BYTES, sync_together},
+};
 use ottla_types::{Now, Offset, Saturate, Uuid};
 
 use super::{

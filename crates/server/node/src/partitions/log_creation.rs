@@ -31,7 +31,7 @@ use ottla_metadata::{
     state::{Partition as PartitionRecord, Topic},
 };
 use ottla_replication::LeaderUpdate;
-use ottla_storage::{ReplicaState, directory::PartitionDirectory};
+use ottla_storage::broker::{ReplicaState, directory::PartitionDirectory};
 use ottla_types::{
     BrokerId, Now, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, Uuid,
     text::{Escaped, by_count, counted},

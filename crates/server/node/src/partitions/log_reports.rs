@@ -7,7 +7,7 @@ use ottla_metadata::{
     state::{Partition as PartitionRecord, TopicChanges},
 };
 use ottla_quorum::{MetadataCommand, MetadataRequest};
-use ottla_storage::directory::inventory::ReplicaId;
+use ottla_storage::broker::directory::inventory::ReplicaId;
 use ottla_types::{
     ErrorCode, LeaderEpoch, Mono, Offset,
     text::{by_count, counted},

@@ -26,7 +26,7 @@ use ottla_metadata::{
 };
 use ottla_protocol::scrub_report::OpenLoss;
 use ottla_quorum::{MetadataCommand, MetadataRequest};
-use ottla_storage::directory::inventory::ReplicaId;
+use ottla_storage::broker::directory::inventory::ReplicaId;
 use ottla_types::{
     Mono, Now, Offset,
     extensions::cluster_settings::LOSS,

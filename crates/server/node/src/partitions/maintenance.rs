@@ -15,7 +15,10 @@
 
 use std::{cmp::Reverse, collections::BTreeSet, path::PathBuf, sync::Arc};
 
-use ottla_storage::{Fault, Log, StorageError, close_together};
+use ottla_storage::{
+    Fault, Log,
+    broker::{StorageError, close_together},
+};
 use ottla_types::{Now, Offset, Saturate, Uuid};
 
 use super::{

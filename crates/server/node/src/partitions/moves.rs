@@ -31,7 +31,8 @@ use std::{
 };
 
 use ottla_storage::{
-    AppendError, Fault, Log, ReadError, StorageError, directory::PartitionDirectory,
+    Fault, Log,
+    broker::{AppendError, ReadError, StorageError, directory::PartitionDirectory},
 };
 use ottla_types::{Offset, PartitionIndex, TopicId, TopicPartition};
 use parking_lot::Mutex;

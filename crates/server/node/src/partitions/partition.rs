@@ -73,7 +73,10 @@ pub use linking::MirrorPosition;
 pub use metrics::{LeaderMetrics, ReplicaMetrics};
 use ottla_config::{TopicConfig, Writer};
 use ottla_replication::Settings;
-use ottla_storage::{AppendError, Fault, Log, LogConfig, StorageError, journal::JOURNAL};
+use ottla_storage::{
+    Fault, Log, LogConfig,
+    broker::{AppendError, StorageError, journal::JOURNAL},
+};
 use ottla_types::{
     BrokerId, ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, RequestToken, Saturate,
     TopicId, TopicPartition, Uuid, sharded::Permit,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_storage::{SetAside, StorageError};
+use ottla_storage::broker::{SetAside, StorageError};
 use ottla_types::Now;
 use tracing::{info, warn};
 

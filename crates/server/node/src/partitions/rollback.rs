@@ -16,7 +16,7 @@ use ottla_metadata::{
     state::ConfigResource,
 };
 use ottla_quorum::{MetadataCommand, MetadataRequest};
-use ottla_storage::{StorageError, directory::inventory::ReplicaId};
+use ottla_storage::broker::{StorageError, directory::inventory::ReplicaId};
 use ottla_types::{
     Mono, Now, WallMs,
     rollback::Rollback,

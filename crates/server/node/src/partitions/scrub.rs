@@ -18,7 +18,7 @@ use std::{
 };
 
 use ottla_protocol::scrub_report::{DamagedRange, OpenLoss, ScrubReport, SetAsideRecords};
-use ottla_storage::directory::inventory::ReplicaId;
+use ottla_storage::broker::directory::inventory::ReplicaId;
 use ottla_types::{
     Mono, Now, Offset, Saturate, Uuid,
     loss::{Loss, cause},
@@ -46,7 +46,7 @@ struct State {
     repairs: BTreeMap<RepairId, repairs::Repair>,
     /// The number of files with truncated committed records, by replica.
     set_aside: BTreeMap<ReplicaId, u32>,
-    /// The value of [`ottla_storage::suspicions`] at the last search for suspect segments.
+    /// The value of [`ottla_storage::broker::suspicions`] at the last search for suspect segments.
     suspicions: Option<u64>,
     next_review: Mono,
     next_recount: Mono,
@@ -86,7 +86,7 @@ impl Component<'_, Scrubber> {
         let is_review = now.mono >= state.next_review;
         if is_review {
             state.next_review = now.mono + ROUND_INTERVAL;
-            let suspicions = Some(ottla_storage::suspicions());
+            let suspicions = Some(ottla_storage::broker::suspicions());
             if std::mem::replace(&mut state.suspicions, suspicions) != suspicions {
                 for partition in self
                     .hosted

@@ -23,16 +23,18 @@ use ottla_protocol::messages::{VotersRecord, voters_record};
 use ottla_quorum::is_sole_voter;
 use ottla_security::sasl::scram::Hash;
 use ottla_storage::{
-    directory::{
-        DirectoryError as StorageDirectoryError, Layout, LogDirectory, METADATA_LOG,
-        has_metadata_records,
-        inventory::mark_unconfirmed,
-        kept::KeptReplicas,
-        meta_properties::{Expected, Identity, agree},
+    broker::{
+        directory::{
+            DirectoryError as StorageDirectoryError, Layout, LogDirectory, METADATA_LOG,
+            has_metadata_records,
+            inventory::mark_unconfirmed,
+            kept::KeptReplicas,
+            meta_properties::{Expected, Identity, agree},
+        },
+        journal,
+        snapshot::{self, BOOTSTRAP_FILE, SnapshotError, SnapshotId},
     },
     fs::FileSystem,
-    journal,
-    snapshot::{self, BOOTSTRAP_FILE, SnapshotError, SnapshotId},
 };
 use ottla_types::{Uuid, WallMs, text::Quoted};
 use tracing::{error, info, warn};

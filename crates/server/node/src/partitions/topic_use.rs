@@ -19,7 +19,7 @@ use ottla_metadata::{
     state::{ConfigKind, Topic, TopicChanges},
 };
 use ottla_protocol::use_report;
-use ottla_storage::directory::inventory::topic_use::{StoredUse, TopicUse};
+use ottla_storage::broker::directory::inventory::topic_use::{StoredUse, TopicUse};
 use ottla_types::{
     BrokerEpoch, BrokerId, Saturate, TopicId, Uuid, WallMs,
     cluster_mirror::{MirrorState, STATE},

@@ -1,6 +1,6 @@
 //! [`Event`]: the inputs of the background work of tiered storage that come from other threads.
 
-use ottla_storage::{SealedSegment, SegmentSummary};
+use ottla_storage::broker::{SealedSegment, SegmentSummary};
 use ottla_tiering::StoreReply;
 use ottla_types::{ErrorCode, Offset, TopicId, Uuid};
 

@@ -4,7 +4,7 @@ use std::{sync::Arc, task::Poll};
 
 use bytes::Bytes;
 use ottla_records::AnyHeader;
-use ottla_storage::{
+use ottla_storage::broker::{
     AbortedTransaction, Patch, is_empty_batch, last_empty_batch, without_empty_batches,
 };
 use ottla_tiering::{FetchQuery, FetchedRecords, StoreErrorKind, StoreOutcome, StoreRequest};

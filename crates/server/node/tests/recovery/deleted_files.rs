@@ -6,7 +6,10 @@ use std::{
 };
 
 use ottla_protocol::messages::FetchResponse;
-use ottla_storage::fs::{Access, FileSystem as _, Footprint};
+use ottla_storage::{
+    broker::Footprint,
+    fs::{Access, FileSystem as _},
+};
 use ottla_testkit::{fetch_request, records_of, world::Cluster};
 use ottla_types::Offset;
 

@@ -85,8 +85,9 @@ fn a_topic_comes_back_closed_with_its_start_and_settings() {
             .0
             > 0
     );
-    let snapshots = ottla_storage::snapshot::list(&disk, Path::new("/data/__cluster_metadata-0"))
-        .expect("a list");
+    let snapshots =
+        ottla_storage::broker::snapshot::list(&disk, Path::new("/data/__cluster_metadata-0"))
+            .expect("a list");
     assert!(snapshots.last().map(|it| it.end_offset) > deleted::last_undelete(&image));
     assert_eq!(
         write(&mut node, "u", &["c"]),

@@ -6,8 +6,8 @@ use ottla_metadata::{Bootstrap, MetadataVersion, VersionedRecord};
 use ottla_node::{FormatError, OpenedStorage, open_storage};
 use ottla_protocol::metadata::{FeatureLevelRecord, MetadataRecord};
 use ottla_storage::{
+    broker::snapshot::{self, Snapshot, SnapshotId},
     fs::{FileSystem, MemoryFileSystem},
-    snapshot::{self, Snapshot, SnapshotId},
 };
 use ottla_testkit::{TestNode, config};
 use ottla_types::WallMs;

@@ -8,8 +8,8 @@ mod unopened;
 use std::{path::Path, sync::Arc, time::Duration};
 
 use ottla_storage::{
+    broker::journal::{Leftover, LogState},
     fs::{Crash, FileSystem, MemoryFileSystem},
-    journal::{Leftover, LogState},
 };
 use ottla_testkit::{StartError, TestNode, Volumes, batch, config, world::Cluster};
 use ottla_types::{LeaderEpoch, Offset};

@@ -8,8 +8,9 @@ use std::{
 };
 
 use ottla_protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
-use ottla_storage::fs::{
-    Access, DirEntry, File, FileSystem, Footprint, Lock, MemoryFileSystem, Metadata, Volume,
+use ottla_storage::{
+    broker::{Footprint, Volume},
+    fs::{Access, DirEntry, File, FileSystem, Lock, MemoryFileSystem, Metadata},
 };
 use ottla_testkit::{TestNode, batch, config};
 use ottla_types::ErrorCode;

@@ -3,7 +3,10 @@
 use std::{path::Path, sync::Arc, time::Duration};
 
 use ottla_protocol::messages::ProduceResponse;
-use ottla_storage::fs::{FileSystem as _, Footprint, MemoryFileSystem};
+use ottla_storage::{
+    broker::Footprint,
+    fs::{FileSystem as _, MemoryFileSystem},
+};
 use ottla_testkit::{TestNode, Volumes, batch, config, produce_request, world::Cluster};
 use ottla_types::ErrorCode;
 

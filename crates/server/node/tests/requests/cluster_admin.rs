@@ -16,8 +16,8 @@ use ottla_protocol::messages::{
     update_features_request::FeatureUpdateKey,
 };
 use ottla_storage::{
+    broker::snapshot,
     fs::{FileSystem, MemoryFileSystem},
-    snapshot,
 };
 use ottla_testkit::{TestNode, config};
 use ottla_types::{ErrorCode, WallMs};

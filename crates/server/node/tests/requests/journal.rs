@@ -4,8 +4,8 @@ use std::{cell::Cell, path::Path, sync::Arc};
 
 use ottla_storage::{
     RecordDraft,
+    broker::journal::WRITE_BEHIND_BYTES,
     fs::{Access, Crash, FileSystem as _, MemoryFileSystem},
-    journal::WRITE_BEHIND_BYTES,
 };
 use ottla_testkit::{TestNode, batch, config};
 use ottla_types::ErrorCode;

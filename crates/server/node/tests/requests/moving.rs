@@ -14,8 +14,8 @@ use ottla_protocol::messages::{
     update_features_request::FeatureUpdateKey,
 };
 use ottla_storage::{
+    broker::snapshot,
     fs::{Crash, FileSystem as _, MemoryFileSystem},
-    snapshot,
 };
 use ottla_testkit::{Hold, TestNode, Volumes, batch, config, produce_request};
 use ottla_types::{ErrorCode, PartitionIndex, Uuid, WallMs};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ottla_metadata::Image;
 use ottla_storage::{
-    StorageError,
+    broker::StorageError,
     fs::{Crash, MemoryFileSystem},
 };
 use ottla_testkit::{TestNode, batch, config};

@@ -11,10 +11,13 @@ use std::{
 use ottla_metadata::Image;
 use ottla_records::{BatchError, BatchView, batches};
 use ottla_storage::{
-    Fault, ReadError, StorageError,
-    directory::meta_properties::META_PROPERTIES,
+    Fault,
+    broker::{
+        ReadError, StorageError,
+        directory::meta_properties::META_PROPERTIES,
+        snapshot::{self, Snapshot, SnapshotId},
+    },
     fs::FileSystem,
-    snapshot::{self, Snapshot, SnapshotId},
 };
 use ottla_types::{LeaderEpoch, Mono, Now, Offset, extensions::files};
 use tracing::warn;

@@ -5,7 +5,10 @@ use std::path::PathBuf;
 use ottla_metadata::ReplayFault;
 use ottla_protocol::{RecordError, quorum_state::QuorumStateError};
 use ottla_records::{BatchError, BuildError};
-use ottla_storage::{AppendError, Fault, ReadError, StorageError, snapshot::SnapshotError};
+use ottla_storage::{
+    Fault,
+    broker::{AppendError, ReadError, StorageError, snapshot::SnapshotError},
+};
 use ottla_types::{Offset, text::Escaped};
 use ottla_wire::EncodeError;
 

@@ -3,7 +3,7 @@
 use ottla_metadata::{Image, MetadataVersion, Position};
 use ottla_protocol::metadata::MetadataRecord;
 use ottla_records::{Decompressor, batches};
-use ottla_storage::snapshot::SnapshotId;
+use ottla_storage::broker::snapshot::SnapshotId;
 use ottla_types::{Offset, WallMs};
 
 use super::{MetadataLog, MetadataLogError, REPLAY_BYTES, damage, voter_sets::note_control};

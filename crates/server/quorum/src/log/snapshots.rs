@@ -4,8 +4,11 @@
 
 use ottla_metadata::Image;
 use ottla_storage::{
-    fs::{Access, Reason},
-    snapshot::{self, Snapshot, SnapshotId},
+    broker::{
+        Reason,
+        snapshot::{self, Snapshot, SnapshotId},
+    },
+    fs::Access,
 };
 use ottla_types::{Now, Offset, WallMs};
 use tracing::warn;
@@ -195,7 +198,8 @@ impl MetadataLog {
         };
         for file in self.fs.read_dir(&self.directory)? {
             let name = file.name.to_string_lossy();
-            if let Some(stem) = name.strip_suffix(ottla_storage::SetAside::Diverged.suffix())
+            if let Some(stem) =
+                name.strip_suffix(ottla_storage::broker::SetAside::Diverged.suffix())
                 && let Some(cut) = stem.split('.').find_map(cut_of)
                 && cut < self.log.log_start_offset().0
                 && now.0.saturating_sub(file.metadata.modified_ms) > WEEK_MS

@@ -4,10 +4,14 @@ use std::path::PathBuf;
 
 use ottla_types::extensions::files::SYNCED_END;
 
+use ottla_types::WallMs;
+
 use super::*;
 use crate::{
-    CleanError, CleanTools, Cleaned, LogConfig, OffsetMap, OutputLimit, StorageError, WallMs,
-    file_names::SEGMENT_LIST, fs::enumerate_crashes,
+    CleanTools, LogConfig, OffsetMap, OutputLimit,
+    file_names::SEGMENT_LIST,
+    fs::enumerate_crashes,
+    log::{CleanError, Cleaned, StorageError},
 };
 
 const BATCH: usize = 171;

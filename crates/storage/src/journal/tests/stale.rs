@@ -1,7 +1,7 @@
 //! A journal beside segments from another moment.
 
 use super::*;
-use crate::ReplicaState;
+use crate::log::ReplicaState;
 
 const JOURNAL_PATH: &str = "/data/ottla.journal";
 
@@ -48,7 +48,7 @@ fn a_journal_that_is_newer_than_its_segment_continues_it_after_a_gap() {
     let replica = ReplicaState {
         is_tiered: false,
         committed: Offset(0),
-        leader_epoch: crate::LeaderEpoch(0),
+        leader_epoch: ottla_types::LeaderEpoch(0),
         syncs: true,
         has_gaps: false,
     };
@@ -58,7 +58,10 @@ fn a_journal_that_is_newer_than_its_segment_continues_it_after_a_gap() {
         Arc::clone(&fs),
         path.into(),
         LogConfig::default(),
-        start.in_mode(crate::OpenMode::Sole(replica, crate::Evidence::default())),
+        start.in_mode(crate::log::OpenMode::Sole(
+            replica,
+            crate::log::Evidence::default(),
+        )),
     )
     .unwrap();
     log.repair().bridge_all().unwrap();

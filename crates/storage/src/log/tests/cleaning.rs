@@ -1,7 +1,10 @@
 use ottla_records::OutputLimit;
 
 use super::*;
-use crate::{CleanError, CleanTools, Cleaned, Dirtiness, OffsetMap, StorageError};
+use crate::{
+    CleanTools, OffsetMap,
+    log::{CleanError, Cleaned, Dirtiness, StorageError},
+};
 
 mod batches;
 mod empty_batches;
@@ -363,7 +366,7 @@ fn overdue_records_make_a_log_dirty_enough() {
         ..fresh
     };
     let pick = |logs: &[(Dirtiness, f64)]| {
-        crate::next_to_clean(logs.iter().enumerate().map(|(i, (d, min))| (i, d, *min)))
+        crate::log::next_to_clean(logs.iter().enumerate().map(|(i, (d, min))| (i, d, *min)))
     };
     assert_eq!(pick(&[(half, 0.4), (fresh, 0.5)]), Some(1));
     assert_eq!(pick(&[(half, 0.4), (fresh, 1.0)]), Some(0));

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::{
-    StorageError, close_together,
     fs::{Crash, enumerate_crashes},
+    log::{StorageError, close_together},
 };
 
 const COUNT: usize = 12;

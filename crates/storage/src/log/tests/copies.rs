@@ -4,9 +4,10 @@ use std::io::IoSlice;
 
 use super::*;
 use crate::{
-    CleanTools, Evidence, OffsetMap, OutputLimit, ReplicaState,
+    CleanTools, OffsetMap, OutputLimit,
     file_names::SEGMENT_LIST,
     fs::{Access, Reason, enumerate_crashes},
+    log::{Evidence, ReplicaState},
 };
 
 const FIRST: &str = "00000000000000000000.log";
@@ -71,7 +72,7 @@ fn try_hosted(
         Arc::clone(&fs),
         DIR.into(),
         Arc::new(config),
-        state.in_mode(crate::OpenMode::hosted(false, replica, evidence)),
+        state.in_mode(crate::log::OpenMode::hosted(false, replica, evidence)),
     )
     .ok()
 }

@@ -4,8 +4,8 @@ use std::cell::RefCell;
 
 use super::*;
 use crate::{
-    StorageError,
     fs::{Crash, CrashPoint, enumerate_crashes},
+    log::StorageError,
 };
 
 #[derive(Clone, Copy, Debug)]

@@ -3,7 +3,10 @@
 use std::{io::IoSlice, ops::Range};
 
 use super::*;
-use crate::{AbortedTransaction, ReplicaState, SetAside, StorageError, fs::Access};
+use crate::{
+    fs::Access,
+    log::{AbortedTransaction, ReplicaState, SetAside, StorageError},
+};
 
 mod altered;
 mod gaps;
@@ -83,7 +86,10 @@ fn sole(fs: &MemoryFileSystem, stop: Option<(bool, Offset)>) -> Log {
         Arc::clone(&fs),
         DIR.into(),
         Arc::new(small()),
-        start.in_mode(crate::OpenMode::Sole(state, crate::Evidence::default())),
+        start.in_mode(crate::log::OpenMode::Sole(
+            state,
+            crate::log::Evidence::default(),
+        )),
     )
     .unwrap()
     .0
@@ -100,7 +106,10 @@ fn replica(fs: &MemoryFileSystem, clean: bool) -> Log {
         Arc::clone(&fs),
         DIR.into(),
         Arc::new(small()),
-        start.in_mode(crate::OpenMode::Replica(STATE, crate::Evidence::default())),
+        start.in_mode(crate::log::OpenMode::Replica(
+            STATE,
+            crate::log::Evidence::default(),
+        )),
     )
     .unwrap()
     .0
@@ -327,7 +336,7 @@ fn a_committed_read_waits_for_a_marker_that_is_damaged_together_with_its_index()
     change(&fs, FIRST, |it| it[marker_end - 1] ^= 1);
     change(&fs, "00000000000000000000.txnindex", Vec::clear);
     let log = replica(&fs, true);
-    let mut read = crate::FetchRead::new(Offset(2), 1, END);
+    let mut read = crate::log::FetchRead::new(Offset(2), 1, END);
     read.is_committed = true;
     assert!(log.read_checked(&read).is_err());
     repair(&log, &intact);

@@ -1,7 +1,10 @@
 use std::io::ErrorKind;
 
 use super::*;
-use crate::{StorageError, fs::Crash, log::sync_together};
+use crate::{
+    fs::Crash,
+    log::{StorageError, sync_together},
+};
 
 fn is_latched(result: Result<impl std::fmt::Debug, StorageError>) -> bool {
     matches!(result, Err(StorageError::Latched(_)))

@@ -4,8 +4,9 @@ use std::{ops::ControlFlow, path::Path};
 
 use super::*;
 use crate::{
-    CleanError, CleanTools, OffsetMap, OpenError, ReadError, StorageError,
+    CleanTools, OffsetMap,
     fs::{Access, Crash},
+    log::{CleanError, OpenError, ReadError, StorageError},
 };
 
 fn draft(value: &str) -> RecordDraft<'_> {

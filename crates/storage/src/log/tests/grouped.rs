@@ -7,7 +7,7 @@ use ottla_types::ErrorCode;
 use proptest::prelude::*;
 
 use super::*;
-use crate::Verification;
+use crate::log::Verification;
 
 /// A batch from a producer.
 #[derive(Clone, Debug)]

@@ -4,8 +4,8 @@ use std::cell::Cell;
 
 use super::*;
 use crate::{
-    StorageError,
     fs::{Crash, enumerate_crashes},
+    log::StorageError,
 };
 
 /// Timestamps that fill several sectors of a time index.

@@ -1,5 +1,5 @@
 use super::*;
-use crate::ReadError;
+use crate::log::ReadError;
 
 fn offsets(log: &Log, from: i64, max_bytes: usize, bound: i64, at_least_one: bool) -> Vec<i64> {
     let slice = log

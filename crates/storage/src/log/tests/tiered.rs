@@ -2,10 +2,11 @@
 
 use super::*;
 use crate::{
-    AbortedTransaction, LocalRetention, LogSummary, ReadError, RestartError, SealedSegment,
-    StorageError,
     fs::{Call, Crash, StallingFileSystem},
-    log::producers::snapshot,
+    log::{
+        AbortedTransaction, LocalRetention, LogSummary, ReadError, RestartError, SealedSegment,
+        StorageError, producers::snapshot,
+    },
 };
 
 const EPOCH_FILE: &str = "/data/t-0/leader-epoch-checkpoint";
@@ -19,7 +20,7 @@ fn open_tiered(fs: &MemoryFileSystem, start: OpenState) -> Log {
         Arc::new(fs.clone()),
         DIR.into(),
         config,
-        start.in_mode(crate::OpenMode::Tiered),
+        start.in_mode(crate::log::OpenMode::Tiered),
     )
     .unwrap()
     .0
@@ -208,7 +209,7 @@ fn the_local_start_moves_before_segments_go_kafka_16073() {
         stalling.clone(),
         DIR.into(),
         LogConfig::default(),
-        OpenState::default().in_mode(crate::OpenMode::Tiered),
+        OpenState::default().in_mode(crate::log::OpenMode::Tiered),
     );
     let log = fill_log(opened.unwrap().0);
     log.checkpoint().unwrap();
@@ -412,7 +413,7 @@ fn a_power_cut_never_leaves_a_restarted_log_without_its_state() {
             Arc::new(fs.clone()),
             DIR.into(),
             small(),
-            OpenState::default().in_mode(crate::OpenMode::Tiered),
+            OpenState::default().in_mode(crate::log::OpenMode::Tiered),
         );
         opened.is_ok_and(|(log, _)| restart(&log, 0, &upload).is_ok())
     };

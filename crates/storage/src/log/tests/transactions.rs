@@ -1,5 +1,5 @@
 use super::*;
-use crate::{UnverifiedBatch, Verification};
+use crate::log::{UnverifiedBatch, Verification};
 
 fn open_large(fs: &MemoryFileSystem) -> Log {
     open_with(fs, LogConfig::default(), OpenState::default()).0
@@ -442,7 +442,7 @@ fn a_long_aborted_transaction_is_not_unread() {
 
 #[test]
 fn deleted_records_are_told_from_markers_in_generated_histories() {
-    use crate::DeletedRecords;
+    use crate::log::DeletedRecords;
 
     for seed in 0..40 {
         let (log, mut chance) = (open_small(&disk()), ottla_types::SplitMix64::new(seed));

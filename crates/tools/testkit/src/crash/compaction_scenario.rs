@@ -9,8 +9,11 @@ use std::{
 
 use ottla_records::{BatchBuilder, OutputLimit, RecordDraft};
 use ottla_storage::{
-    CleanError, CleanTools, Cleaned, Log, LogConfig, OffsetMap,
-    directory::{LogDirectory, OffsetCheckpoint, PartitionOffsets},
+    CleanTools, Log, LogConfig, OffsetMap,
+    broker::{
+        CleanError, Cleaned,
+        directory::{LogDirectory, OffsetCheckpoint, PartitionOffsets},
+    },
     fs::{Crash, FileSystem},
 };
 use ottla_types::{LeaderEpoch, Offset, SplitMix64};

@@ -5,7 +5,7 @@ use ottla_records::{
     control::EndTxnMarker,
     validate::{Rules, TargetCompression, ValidatedBatch, validate_produce_batch},
 };
-use ottla_storage::{Log, ReadError};
+use ottla_storage::{Log, broker::ReadError};
 use ottla_types::{Mono, Now, ProducerEpoch, ProducerId, WallMs};
 
 /// The fields of a record that a log must not change.

@@ -8,7 +8,7 @@ use std::{
 };
 
 use ottla_storage::{
-    directory::{
+    broker::directory::{
         DirectoryError, Identity, LogDirectory, META_PROPERTIES, OffsetCheckpoint,
         PartitionDirectory, PartitionOffsets, Role, partition_metadata,
     },

@@ -9,8 +9,9 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use ottla_storage::fs::{
-    Access, DirEntry, File, FileSystem, Lock, MemoryFileSystem, Metadata, OpenFiles,
+use ottla_storage::{
+    broker::OpenFiles,
+    fs::{Access, DirEntry, File, FileSystem, Lock, MemoryFileSystem, Metadata},
 };
 
 /// A kind of simulated disk fault.

@@ -6,12 +6,16 @@ use std::{collections::BTreeMap, error::Error, path::Path, sync::Arc};
 
 use ottla_records::{AnyHeader, BatchBuilder, RecordDraft, any_batches};
 use ottla_storage::{
-    Log, OpenState, StorageError,
-    directory::{
-        DirectoryError, LogDirectory, OffsetCheckpoint, PartitionDirectory, PartitionOffsets, Role,
+    Log, OpenState,
+    broker::{
+        StorageError,
+        directory::{
+            DirectoryError, LogDirectory, OffsetCheckpoint, PartitionDirectory, PartitionOffsets,
+            Role,
+        },
+        journal::{Journal, JournalConfig},
     },
     fs::FileSystem,
-    journal::{Journal, JournalConfig},
 };
 use ottla_types::{BrokerEpoch, LeaderEpoch, Uuid};
 

@@ -4,9 +4,11 @@ use std::{collections::BTreeMap, error::Error, io::ErrorKind, path::Path, sync::
 
 use ottla_storage::{
     Log, LogConfig, OpenState,
-    directory::{LogDirectory, OffsetCheckpoint, PartitionDirectory, Role, partition_metadata},
+    broker::{
+        directory::{LogDirectory, OffsetCheckpoint, PartitionDirectory, Role, partition_metadata},
+        journal::Leftover,
+    },
     fs::FileSystem,
-    journal::Leftover,
 };
 use ottla_types::{Offset, TopicId, TopicPartition, Uuid};
 

@@ -4,7 +4,8 @@ use std::{collections::BTreeMap, path::Path};
 
 use ottla_records::{AnyHeader, any_batches};
 use ottla_storage::{
-    AbortedTransaction, Log,
+    Log,
+    broker::AbortedTransaction,
     fs::{Crash, FileSystem as _, MemoryFileSystem},
 };
 use ottla_types::{LeaderEpoch, Offset, ProducerId};

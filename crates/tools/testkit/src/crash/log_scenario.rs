@@ -3,9 +3,13 @@
 use std::{error::Error, path::Path, sync::Arc};
 
 use ottla_storage::{
-    Log, LogConfig, OpenState, StorageError, close_together,
-    directory::{
-        DirectoryError, LogDirectory, OffsetCheckpoint, PartitionOffsets, Role, partition_metadata,
+    Log, LogConfig, OpenState,
+    broker::{
+        StorageError, close_together,
+        directory::{
+            DirectoryError, LogDirectory, OffsetCheckpoint, PartitionOffsets, Role,
+            partition_metadata,
+        },
     },
     fs::FileSystem,
 };

@@ -11,8 +11,8 @@ use std::{
 };
 
 use ottla_storage::{
+    broker::journal::JOURNAL,
     fs::{Access, DirEntry, File, FileSystem, Lock, Metadata},
-    journal::JOURNAL,
 };
 
 use super::plant_journal::{JournalBugState, JournalRule};

@@ -10,8 +10,8 @@ use std::{
 };
 
 use ottla_storage::{
+    broker::journal::{Content, Entries},
     fs::File,
-    journal::{Content, Entries},
 };
 
 /// The effect of a bug.

@@ -9,8 +9,8 @@ use std::{
 use ottla_quorum::quorum_state::{self, FileVersion};
 use ottla_raft::{ElectionState, ReplicaKey};
 use ottla_storage::{
+    broker::snapshot::{self, Snapshot, SnapshotId},
     fs::FileSystem,
-    snapshot::{self, Snapshot, SnapshotId},
 };
 use ottla_types::{BrokerId, LeaderEpoch, Offset, Uuid, WallMs};
 

@@ -10,7 +10,8 @@ use std::{
 };
 
 use ottla_storage::{
-    LocalRetention, Log, LogConfig, OpenState, SealedSegment,
+    Log, LogConfig, OpenState,
+    broker::{LocalRetention, SealedSegment},
     fs::{FileSystem, MemoryFileSystem},
 };
 use ottla_types::{LeaderEpoch, Offset};
@@ -315,7 +316,7 @@ fn open(fs: &Arc<dyn FileSystem>) -> Result<Log, Box<dyn std::error::Error + Sen
         Arc::clone(fs),
         "/orders-0".into(),
         config,
-        state.in_mode(ottla_storage::OpenMode::Tiered),
+        state.in_mode(ottla_storage::broker::OpenMode::Tiered),
     )?
     .0)
 }

@@ -19,7 +19,7 @@ use ottla_node::{
 };
 use ottla_quorum::{MetadataLogError, Quorum, QuorumStart};
 use ottla_security::Identity;
-use ottla_storage::{directory::DirectoryError as StorageError, fs::FileSystem};
+use ottla_storage::{broker::directory::DirectoryError as StorageError, fs::FileSystem};
 use ottla_types::{BrokerEpoch, Mono, Now, Uuid, WallMs};
 
 use super::{Hold, Loopback, TestNode, disks::Disks};

@@ -3,7 +3,7 @@
 use std::{path::Path, sync::Arc};
 
 use ottla_metadata::{Bootstrap, MetadataVersion};
-use ottla_storage::{fs::FileSystem, snapshot};
+use ottla_storage::{broker::snapshot, fs::FileSystem};
 use ottla_types::WallMs;
 
 use super::{Cluster, Machine, World, layout::Layout};

@@ -3,7 +3,7 @@
 use std::{path::Path, sync::Arc, time::Duration};
 
 use ottla_storage::{
-    directory::inventory::UNCONFIRMED,
+    broker::directory::inventory::UNCONFIRMED,
     fs::{Crash, FileSystem as _},
 };
 use ottla_types::{Mono, Now, Offset, Uuid, WallMs};

@@ -8,7 +8,7 @@ use std::time::Duration;
 use ottla_protocol::messages::{
     list_offsets_request::ListOffsetsPartition, list_offsets_response::ListOffsetsPartitionResponse,
 };
-use ottla_storage::{DeletedRecords, Unread};
+use ottla_storage::broker::{DeletedRecords, Unread};
 use ottla_tiering::Span;
 use ottla_types::{ErrorCode, Mono, Offset, Saturate, effort, extensions::tags};
 use ottla_wire::Reader;

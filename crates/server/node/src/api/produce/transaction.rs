@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use ottla_records::BatchHeader;
-use ottla_storage::{UnverifiedBatch, Verification, VerificationGuard};
+use ottla_storage::broker::{UnverifiedBatch, Verification, VerificationGuard};
 use ottla_transactions::Producer;
 use ottla_types::{ErrorCode, Mono, Now, TopicPartition};
 

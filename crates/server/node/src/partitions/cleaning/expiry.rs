@@ -1,6 +1,6 @@
 //! Periodic removal of idle producers and of the files of deleted segments.
 
-use ottla_storage::StorageError;
+use ottla_storage::broker::StorageError;
 use ottla_types::{Now, Uuid};
 
 use super::Cleaning;

@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use ottla_metadata::{Consent, Image, state::Broker};
-use ottla_storage::directory::inventory::ReplicaId;
+use ottla_storage::broker::directory::inventory::ReplicaId;
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Offset, Saturate};
 
 use super::Cleaning;

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, io::ErrorKind, sync::Arc};
 
-use ottla_storage::directory::{
+use ottla_storage::broker::directory::{
     DirectoryError as StorageDirectoryError, LogDirectory, OffsetCheckpoint, PartitionDirectory,
     PartitionOffsets, Role,
 };

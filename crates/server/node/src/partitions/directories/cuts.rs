@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use ottla_quorum::LogCut;
-use ottla_storage::Cut;
+use ottla_storage::broker::Cut;
 use parking_lot::Mutex;
 
 /// The truncated logs that were not reported yet.

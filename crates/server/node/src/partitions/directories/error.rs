@@ -3,7 +3,10 @@
 use std::path::PathBuf;
 
 use ottla_config::ConfigError;
-use ottla_storage::{Fault, StorageError, directory::DirectoryError as StorageDirectoryError};
+use ottla_storage::{
+    Fault,
+    broker::{StorageError, directory::DirectoryError as StorageDirectoryError},
+};
 
 /// Why a partition's directory cannot be used.
 #[derive(Debug, thiserror::Error)]

@@ -7,7 +7,7 @@ use std::{
 
 use ottla_storage::{
     Fault,
-    directory::{parse_name, partition_metadata::PARTITION_METADATA},
+    broker::directory::{parse_name, partition_metadata::PARTITION_METADATA},
 };
 use ottla_types::{TopicPartition, Uuid};
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use ottla_storage::{
-    directory::{
+    broker::directory::{
         DirectoryError as StorageDirectoryError, directory_id,
         inventory::{DirectoryHistory, ReplicaId},
     },

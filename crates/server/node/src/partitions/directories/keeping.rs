@@ -14,12 +14,15 @@ use ottla_metadata::{
     state::Topic,
 };
 use ottla_storage::{
-    Log, LogSummary, OpenMode, OpenState, StorageError,
-    directory::{
-        PartitionDirectory, Role,
-        inventory::ReplicaId,
-        kept::{KeptFile, KeptReplica, KeptReplicas},
-        partition_metadata,
+    Log, OpenState,
+    broker::{
+        LogSummary, OpenMode, StorageError,
+        directory::{
+            PartitionDirectory, Role,
+            inventory::ReplicaId,
+            kept::{KeptFile, KeptReplica, KeptReplicas},
+            partition_metadata,
+        },
     },
     fs::FileSystem,
 };

@@ -5,7 +5,7 @@
 //! O2  while the metadata lacks a change, no later one replaces it in the log directories or in the bucket
 
 use ottla_metadata::{Image, changes};
-use ottla_storage::directory::inventory::last_change;
+use ottla_storage::broker::directory::inventory::last_change;
 use ottla_types::{Uuid, WallMs};
 use parking_lot::Mutex;
 use tracing::warn;

@@ -18,7 +18,7 @@ use ottla_metadata::{
     Image,
     state::{ConfigKind, Partition as PartitionRecord},
 };
-use ottla_storage::directory::inventory::ReplicaId;
+use ottla_storage::broker::directory::inventory::ReplicaId;
 use ottla_types::{BrokerId, TopicId, TopicPartition, Uuid, extensions::ids};
 use tracing::error;
 

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ottla_storage::directory::{PartitionDirectory, Role};
+use ottla_storage::broker::directory::{PartitionDirectory, Role};
 use ottla_types::Uuid;
 use parking_lot::Mutex;
 

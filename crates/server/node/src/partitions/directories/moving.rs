@@ -11,8 +11,11 @@ use std::{
 use ottla_config::is_same_dir;
 use ottla_metadata::state::Topic;
 use ottla_storage::{
-    Log, LogConfig, OpenMode, OpenState,
-    directory::{DirectoryError as StorageDirectoryError, PartitionDirectory, Role},
+    Log, LogConfig, OpenState,
+    broker::{
+        OpenMode,
+        directory::{DirectoryError as StorageDirectoryError, PartitionDirectory, Role},
+    },
 };
 use ottla_types::{Now, Offset, TopicId, TopicPartition, Uuid};
 

@@ -8,10 +8,13 @@ use std::{
 
 use ottla_metadata::{deleted::Source, state::Topic};
 use ottla_storage::{
-    ChangedFiles, Evidence, Fault, Log, LogConfig, OpenMode, OpenState, ReplicaState, StorageError,
-    directory::{
-        OffsetCheckpoint, PartitionDirectory, incomplete::Incomplete, inventory::ReplicaId,
-        kept::KeptFile, partition_metadata::PARTITION_METADATA,
+    Fault, Log, LogConfig, OpenState,
+    broker::{
+        ChangedFiles, Evidence, OpenMode, ReplicaState, StorageError,
+        directory::{
+            OffsetCheckpoint, PartitionDirectory, incomplete::Incomplete, inventory::ReplicaId,
+            kept::KeptFile, partition_metadata::PARTITION_METADATA,
+        },
     },
     fs::File,
 };
@@ -272,7 +275,7 @@ impl Directories {
     }
 
     /// Creates the directory of an open log again if it is gone, and calls
-    /// [`Repair::leave_changed_files`](ottla_storage::partition::Repair::leave_changed_files).
+    /// [`Repair::leave_changed_files`](ottla_storage::broker::Repair::leave_changed_files).
     pub(crate) fn leave_changed_files(
         &self,
         now: Now,

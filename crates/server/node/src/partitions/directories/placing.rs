@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use ottla_metadata::state::Topic;
-use ottla_storage::{StorageError, directory::PartitionDirectory};
+use ottla_storage::broker::{StorageError, directory::PartitionDirectory};
 use ottla_types::{TopicId, TopicPartition, Uuid};
 
 use super::{Directories, Directory, DirectoryError};

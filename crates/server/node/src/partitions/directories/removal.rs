@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_storage::{
     Log,
-    directory::{PartitionDirectory, Role, kept::KeptFile},
+    broker::directory::{PartitionDirectory, Role, kept::KeptFile},
 };
 use ottla_types::{Now, Uuid};
 use parking_lot::MutexGuard;

@@ -10,7 +10,7 @@
 
 use std::io;
 
-use ottla_storage::directory::{
+use ottla_storage::broker::directory::{
     DirectoryError as StorageDirectoryError,
     inventory::{ReplicaId, ReplicaList},
 };

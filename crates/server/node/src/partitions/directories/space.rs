@@ -7,8 +7,10 @@ use std::{
 
 use ottla_storage::{
     Fault,
-    directory::{LogDirectory, kept::KeptReplicas},
-    fs::{Account, Balance, Footprint, ReserveFile},
+    broker::{
+        Account, Balance, Footprint, ReserveFile,
+        directory::{LogDirectory, kept::KeptReplicas},
+    },
 };
 use ottla_types::text::Quoted;
 

@@ -10,17 +10,19 @@ use std::{
 
 use ottla_config::BrokerConfig;
 use ottla_storage::{
-    directory::{
-        DirectoryError as StorageDirectoryError, LogDirectory, OffsetCheckpoint,
-        PartitionDirectory, PartitionOffsets,
-        inventory::{
-            DirectoryHistory, ReplicaList, is_unconfirmed, last_change, topic_use::StoredUse,
+    broker::{
+        directory::{
+            DirectoryError as StorageDirectoryError, LogDirectory, OffsetCheckpoint,
+            PartitionDirectory, PartitionOffsets,
+            inventory::{
+                DirectoryHistory, ReplicaList, is_unconfirmed, last_change, topic_use::StoredUse,
+            },
+            kept::KeptReplicas,
+            scrub_state::ScrubState,
         },
-        kept::KeptReplicas,
-        scrub_state::ScrubState,
+        journal::{Journal, JournalConfig},
     },
     fs::FileSystem,
-    journal::{Journal, JournalConfig},
 };
 use ottla_types::{
     BrokerEpoch, Saturate, TopicPartition, WallMs,

@@ -1,6 +1,6 @@
 //! The file with the [last use of topics](crate::partitions::topic_use). The first usable log directory has it.
 
-use ottla_storage::directory::inventory::topic_use::StoredUse;
+use ottla_storage::broker::directory::inventory::topic_use::StoredUse;
 use tracing::warn;
 
 use super::{Directories, Directory};

@@ -12,7 +12,7 @@ use std::{collections::BTreeMap, error::Error, path::PathBuf};
 
 use ottla_metadata::{Image, state::Topic};
 use ottla_quorum::Removals;
-use ottla_storage::{
+use ottla_storage::broker::{
     LogSummary,
     directory::{PARTITION_METADATA, PartitionDirectory, Role, partition_metadata},
 };

@@ -11,7 +11,7 @@
 use std::{collections::BTreeSet, io, path::PathBuf, sync::atomic::Ordering};
 
 use ottla_metadata::Image;
-use ottla_storage::directory::{
+use ottla_storage::broker::directory::{
     DirectoryError as StorageDirectoryError,
     inventory::{UNCONFIRMED, is_unconfirmed, mark_unconfirmed},
 };

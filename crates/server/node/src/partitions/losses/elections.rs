@@ -6,7 +6,7 @@ use ottla_metadata::{
     Image,
     state::{LeaderRecoveryState, Partition as PartitionRecord},
 };
-use ottla_storage::directory::inventory::ReplicaId;
+use ottla_storage::broker::directory::inventory::ReplicaId;
 use ottla_types::{
     LeaderEpoch, Mono, Now, Offset,
     extensions::ids::LOST_LOG,

@@ -6,7 +6,10 @@
 use std::{collections::BTreeMap, ops::Range};
 
 use ottla_records::{AnyBatch, any_batches};
-use ottla_storage::{CleanError, Log, StorageError};
+use ottla_storage::{
+    Log,
+    broker::{CleanError, StorageError},
+};
 use ottla_types::{
     Mono, Now, Offset,
     loss::{Loss, cause},

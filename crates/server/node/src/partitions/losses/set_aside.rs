@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_storage::StorageError;
+use ottla_storage::broker::StorageError;
 use ottla_types::Now;
 use tracing::warn;
 

@@ -6,7 +6,7 @@ use std::sync::{
 };
 
 use ottla_metadata::state::Topic;
-use ottla_storage::directory::PartitionDirectory;
+use ottla_storage::broker::directory::PartitionDirectory;
 use ottla_types::{ErrorCode, TopicPartition, Uuid, text::Quoted};
 use parking_lot::Mutex;
 use tracing::warn;

@@ -1,6 +1,9 @@
 //! Copies the records of a log to its `-future` directory, and compares the two logs.
 
-use ottla_storage::{AppendError, FetchRead, Log, ReadError};
+use ottla_storage::{
+    Log,
+    broker::{AppendError, FetchRead, ReadError},
+};
 use ottla_types::{LeaderEpoch, Now};
 
 use super::MoveFault;

@@ -6,7 +6,10 @@ use std::sync::{
 };
 
 use crate::partitions::{Component, partition::Claim};
-use ottla_storage::{AppendError, Fault, Log, StorageError};
+use ottla_storage::{
+    Fault, Log,
+    broker::{AppendError, StorageError},
+};
 use ottla_types::{Now, Saturate, Uuid};
 use tracing::warn;
 

@@ -2,7 +2,7 @@
 
 use std::{collections::VecDeque, time::Duration};
 
-use ottla_storage::{Log, StorageError};
+use ottla_storage::{Log, broker::StorageError};
 use ottla_types::{ErrorCode, Mono, Offset};
 
 use super::Partition;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_metadata::{LogCondition, LogReport};
-use ottla_storage::{StorageError, directory::incomplete::Incomplete};
+use ottla_storage::broker::{StorageError, directory::incomplete::Incomplete};
 use ottla_types::{BrokerId, LeaderEpoch, Now, Offset};
 use tracing::{info, warn};
 

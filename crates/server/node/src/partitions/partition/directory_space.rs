@@ -10,8 +10,8 @@ use std::{
 };
 
 use ottla_storage::{
-    AppendError, Fault,
-    fs::{Account, Footprint},
+    Fault,
+    broker::{Account, AppendError, Footprint},
 };
 use ottla_types::{
     Now,

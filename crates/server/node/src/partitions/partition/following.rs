@@ -5,7 +5,10 @@ use std::{ops::Range, sync::Arc};
 
 use ottla_records::batches;
 use ottla_replication::{EpochEnd, FetchPosition, OutOfRange, Reaction};
-use ottla_storage::{AppendError, Fault, RestartError, SetAside, StorageError};
+use ottla_storage::{
+    Fault,
+    broker::{AppendError, RestartError, SetAside, StorageError},
+};
 use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, Saturate};
 
 use super::{Claim, Partition, role::last_epoch, tail::Tail};

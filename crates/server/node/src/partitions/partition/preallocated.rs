@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Weak};
 
-use ottla_storage::fs::Balance;
+use ottla_storage::broker::Balance;
 use parking_lot::Mutex;
 
 use super::PartitionLog;

@@ -12,7 +12,7 @@ use ottla_records::{
         validate_with_record_limit,
     },
 };
-use ottla_storage::{AppendError, Appended, Verification};
+use ottla_storage::broker::{AppendError, Appended, Verification};
 use ottla_transactions::{Producer, TransactionVersion};
 use ottla_types::{
     ErrorCode, LeaderEpoch, Now, Offset, ProducerEpoch, ProducerId, RequestToken, Saturate, WallMs,

@@ -9,7 +9,7 @@ use ottla_records::{
     BatchError, CompressionError,
     validate::{RecordError, RecordErrorKind, Refusal},
 };
-use ottla_storage::AppendError;
+use ottla_storage::broker::AppendError;
 use ottla_types::{ErrorCode, Offset, Saturate};
 
 use super::Partition;

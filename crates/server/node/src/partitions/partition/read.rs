@@ -3,7 +3,10 @@
 use std::{ops::Range, sync::atomic::Ordering};
 
 use ottla_replication::FollowerFetch;
-use ottla_storage::{AbortedTransaction, FetchRead, Log, Patch, ReadError, StorageError};
+use ottla_storage::{
+    Log,
+    broker::{AbortedTransaction, FetchRead, Patch, ReadError, StorageError},
+};
 use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, WallMs};
 use ottla_wire::Chunk;
 
@@ -480,7 +483,7 @@ fn diverging(log: &Log, request: &ReadRequest) -> Result<Option<(i32, i64)>, Err
     Ok(departs.then_some((epoch.0, end.0)))
 }
 
-fn found(found: ottla_storage::TimestampedOffset) -> FoundOffset {
+fn found(found: ottla_storage::broker::TimestampedOffset) -> FoundOffset {
     FoundOffset {
         offset: found.offset,
         timestamp: WallMs(found.timestamp),

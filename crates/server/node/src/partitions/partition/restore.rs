@@ -11,7 +11,7 @@
 use std::sync::Arc;
 
 use ottla_records::{BatchView, stamp};
-use ottla_storage::Appended;
+use ottla_storage::broker::Appended;
 use ottla_types::{
     ErrorCode, Now, Offset, RequestToken, Saturate, system_topics::FIRST_RESTORED_PRODUCER,
 };

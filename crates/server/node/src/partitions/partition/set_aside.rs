@@ -5,8 +5,8 @@
 use std::{collections::BTreeMap, io, path::PathBuf};
 
 use ottla_storage::{
-    directory::inventory::ReplicaId,
-    fs::{DirEntry, FileSystem, Footprint, Reason},
+    broker::{Footprint, Reason, directory::inventory::ReplicaId},
+    fs::{DirEntry, FileSystem},
 };
 use parking_lot::Mutex;
 use tracing::{info, warn};

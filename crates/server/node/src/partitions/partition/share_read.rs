@@ -7,7 +7,7 @@ use ottla_records::{
     AnyBatch, BatchError, BatchView, Decompressor, any_batches, control::EndTxnMarker,
 };
 use ottla_shares::LogBatch;
-use ottla_storage::{AbortedTransaction, FetchRead};
+use ottla_storage::broker::{AbortedTransaction, FetchRead};
 use ottla_types::{ErrorCode, Mono, Offset, ProducerId};
 use tracing::warn;
 

@@ -4,7 +4,7 @@
 //! before the floor was set. The log recognizes a retry by its sequence numbers alone, and would drop the other's records.
 
 use ottla_records::{Decompressor, any_batches, validate::ValidatedBatch};
-use ottla_storage::Appended;
+use ottla_storage::broker::Appended;
 use ottla_types::ErrorCode;
 
 use super::{Partition, produce_refusal::ProduceRefusal};

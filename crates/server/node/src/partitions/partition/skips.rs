@@ -5,7 +5,7 @@
 
 use std::{ops::Range, sync::Arc, time::Duration};
 
-use ottla_storage::DeletedRecords;
+use ottla_storage::broker::DeletedRecords;
 use ottla_types::{
     Mono, Offset, Saturate,
     text::{Quoted, counted},

@@ -1,6 +1,6 @@
 //! [`Tail`]: the origin of the last records of a log, which decides whether a truncation keeps a copy of them.
 
-use ottla_storage::Appended;
+use ottla_storage::broker::Appended;
 use ottla_types::{BrokerId, LeaderEpoch, Offset};
 
 use super::{Acks, Partition, role::last_epoch};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_records::{AnyBatch, BatchHeader, any_batches};
-use ottla_storage::{
+use ottla_storage::broker::{
     AbortedTransaction, LocalRetention, ReadError, RestartError, SealedSegment, SegmentSummary,
     StorageError,
 };

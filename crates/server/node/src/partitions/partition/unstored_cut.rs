@@ -8,7 +8,7 @@ use std::{
     sync::atomic::{AtomicI64, Ordering},
 };
 
-use ottla_storage::{AppendError, Fault};
+use ottla_storage::{Fault, broker::AppendError};
 use ottla_types::Offset;
 
 use super::{Partition, PartitionLog};

@@ -15,8 +15,8 @@ use std::{
 };
 
 use ottla_storage::{
-    directory::kept::KeptReplicas,
-    fs::{Account, Balance, Counting, FileSystem, Footprint, Volume},
+    broker::{Account, Balance, Counting, Footprint, Volume, directory::kept::KeptReplicas},
+    fs::FileSystem,
 };
 use ottla_types::{Mono, Saturate};
 use parking_lot::Mutex;

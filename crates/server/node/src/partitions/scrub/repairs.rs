@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, ops::Range, sync::Arc, time::Duration};
 
-use ottla_storage::{
+use ottla_storage::broker::{
     AbortedTransaction, DamagedSegment, Patch, SegmentRepair, directory::inventory::ReplicaId,
 };
 use ottla_types::{

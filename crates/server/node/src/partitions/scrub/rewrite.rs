@@ -5,7 +5,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use ottla_storage::{CleanError, fs::Footprint};
+use ottla_storage::broker::{CleanError, Footprint};
 use ottla_types::{Now, Offset, Saturate};
 use tracing::{debug, info, warn};
 

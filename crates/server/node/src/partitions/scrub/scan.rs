@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use ottla_storage::{
+use ottla_storage::broker::{
     SegmentCheck, StorageError,
     directory::{inventory::ReplicaId, scrub_state::ScrubState},
 };

@@ -11,12 +11,15 @@ use ottla_metadata::{Bootstrap, Image, Position};
 use ottla_protocol::messages::VotersRecord;
 use ottla_records::control::ControlType;
 use ottla_storage::{
-    LogSummary,
-    directory::{
-        DirectoryError, LogDirectory, METADATA_LOG, PartitionDirectory, Role, partition_metadata,
+    broker::{
+        LogSummary,
+        directory::{
+            DirectoryError, LogDirectory, METADATA_LOG, PartitionDirectory, Role,
+            partition_metadata,
+        },
+        snapshot::{self, SnapshotError, SnapshotId},
     },
     fs::FileSystem,
-    snapshot::{self, SnapshotError, SnapshotId},
 };
 use ottla_wire::Reader;
 

@@ -6,7 +6,7 @@
 use std::{sync::Arc, time::Duration};
 
 use ottla_config::TopicTiering;
-use ottla_storage::SegmentSummary;
+use ottla_storage::broker::SegmentSummary;
 use ottla_tiering::{History, METADATA_TOPIC, RemoteLog, SegmentState, StoreError};
 use ottla_types::{LeaderEpoch, Mono, Offset, Uuid};
 use tracing::{info, warn};

@@ -9,7 +9,7 @@ use ottla_protocol::messages::{
     fetch_response::PartitionData,
 };
 use ottla_records::{AnyBatch, any_batches};
-use ottla_storage::{AbortedTransaction, Patch};
+use ottla_storage::broker::{AbortedTransaction, Patch};
 use ottla_types::{
     BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, ProducerId,
     Uuid, loss::cause,

@@ -49,7 +49,7 @@ fn fill_as_earlier_release(log: &Log, value: &str) {
 
 /// The offset and the number of records of each batch in a consumer's response.
 fn fetched(log: &Log, offset: i64, max_bytes: usize) -> Vec<(i64, i32)> {
-    let mut read = crate::FetchRead::new(Offset(offset), max_bytes, log.log_end_offset());
+    let mut read = crate::log::FetchRead::new(Offset(offset), max_bytes, log.log_end_offset());
     read.copy_bytes = 0;
     let Chunk::Bytes(bytes) = log.read_for_consumer(&read).unwrap().0 else {
         panic!("the batches at {offset} were not copied");

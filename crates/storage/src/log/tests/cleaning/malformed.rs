@@ -3,7 +3,7 @@
 use ottla_records::{HEADER_LEN, recompute_crc, validate::validate_relaxed};
 
 use super::*;
-use crate::SetAside;
+use crate::log::SetAside;
 
 /// The timestamp in the headers of these batches.
 const TIME: i64 = 50;

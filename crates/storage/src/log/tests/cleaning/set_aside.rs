@@ -6,7 +6,7 @@ use ottla_types::{
 };
 
 use super::*;
-use crate::SetAside;
+use crate::log::SetAside;
 
 /// A log that has kept offset 0, and set aside the rest of that segment and a whole one.
 fn truncated(config: LogConfig, kind: SetAside) -> (MemoryFileSystem, Log) {

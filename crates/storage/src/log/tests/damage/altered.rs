@@ -1,7 +1,7 @@
 //! Segment files that somebody has copied over each other, renamed, or cut in the middle.
 
 use super::*;
-use crate::FetchRead;
+use crate::log::FetchRead;
 
 const RECORDS: i64 = 20;
 
@@ -52,12 +52,12 @@ fn hosted(fs: &MemoryFileSystem, compact: bool, is_replicated: bool, clean: bool
         committed: Offset(RECORDS),
         ..STATE
     };
-    let (config, evidence) = (Arc::new(config(compact)), crate::Evidence::default());
+    let (config, evidence) = (Arc::new(config(compact)), crate::log::Evidence::default());
     let opened = Log::open(
         Arc::clone(&fs),
         DIR.into(),
         Arc::clone(&config),
-        start.in_mode(crate::OpenMode::hosted(is_replicated, state, evidence)),
+        start.in_mode(crate::log::OpenMode::hosted(is_replicated, state, evidence)),
     );
     opened.unwrap().0
 }
@@ -68,7 +68,7 @@ fn skipped(log: &Log) -> Vec<i64> {
     let is_skipped = |offset: &i64| match log.read_checked(&FetchRead::new(Offset(*offset), 1, end))
     {
         Ok((bytes, _)) if Offset(*offset) < end => bytes != placed(*offset),
-        Err(crate::ReadError::Storage(_)) => false,
+        Err(crate::log::ReadError::Storage(_)) => false,
         _ => !log.repair().incomplete().is_some_and(|it| it.is_short),
     };
     (0..RECORDS).filter(is_skipped).collect()

@@ -1,7 +1,7 @@
 //! Holes that readers pass, and repairs in several steps.
 
 use super::*;
-use crate::{FetchRead, Patch};
+use crate::log::{FetchRead, Patch};
 
 /// The values that a `read_committed` consumer gets.
 fn committed(log: &Log) -> String {

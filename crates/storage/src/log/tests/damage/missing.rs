@@ -139,7 +139,7 @@ fn a_clean_stop_removes_the_epochs_of_a_log_whose_records_have_all_expired() {
         Arc::new(fs),
         DIR.into(),
         small(),
-        start.in_mode(crate::OpenMode::Tiered),
+        start.in_mode(crate::log::OpenMode::Tiered),
     )
     .unwrap();
     assert_eq!(log.log_start_offset(), END);
@@ -269,7 +269,7 @@ fn a_repair_keeps_the_abort_of_a_transaction_whose_records_are_remote() {
             Arc::new(fs.clone()),
             DIR.into(),
             small(),
-            start.in_mode(crate::OpenMode::Tiered),
+            start.in_mode(crate::log::OpenMode::Tiered),
         )
         .unwrap()
         .0

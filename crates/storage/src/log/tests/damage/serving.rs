@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ottla_records::batches;
 
 use super::*;
-use crate::{FetchRead, ReadError};
+use crate::log::{FetchRead, ReadError};
 
 /// The offsets of the committed records of [`stored`].
 const COMMITTED: [i64; 9] = [0, 1, 5, 6, 8, 9, 11, 13, 14];

@@ -1,7 +1,7 @@
 //! Which reads are checked. Damage that is made in the cache shows whether there was a check.
 
 use super::{serving::consume, *};
-use crate::FetchRead;
+use crate::log::FetchRead;
 
 const MINUTE: i64 = 60_000;
 

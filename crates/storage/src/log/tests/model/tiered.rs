@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::{super::*, Policy, World, between, step};
-use crate::LocalRetention;
+use crate::log::LocalRetention;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Step {
@@ -112,7 +112,7 @@ impl World {
             Arc::new(self.fs.clone()),
             DIR.into(),
             self.config.clone(),
-            state.in_mode(crate::OpenMode::Tiered),
+            state.in_mode(crate::log::OpenMode::Tiered),
         );
         let (log, recovered) = opened.unwrap();
         let start = log.log_start_offset().0;

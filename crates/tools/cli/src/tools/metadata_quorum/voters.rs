@@ -6,7 +6,7 @@ use ottla_client::{
     Admin, ClientError, ErrorCode, Uuid, admin::cluster::VoterEndpoint, host_and_port,
 };
 use ottla_config::Properties;
-use ottla_storage::directory::meta_properties::{META_PROPERTIES, MetaProperties};
+use ottla_storage::broker::directory::meta_properties::{META_PROPERTIES, MetaProperties};
 
 use crate::{
     args::argparse::Matches, io::Sink, java::exception::Exception, shared::tool_error::ToolError,

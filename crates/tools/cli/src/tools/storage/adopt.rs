@@ -22,7 +22,7 @@ use std::{
 
 use ottla_config::BrokerConfig;
 use ottla_metadata::Bootstrap;
-use ottla_storage::{
+use ottla_storage::broker::{
     directory::{Identity, METADATA_LOG},
     snapshot::{self, BOOTSTRAP_FILE},
 };

@@ -4,7 +4,7 @@ use std::{fs, io, path::Path};
 
 use ottla_config::BrokerConfig;
 use ottla_storage::{
-    directory::{
+    broker::directory::{
         DirectoryError, Layout,
         meta_properties::{META_PROPERTIES, MetaProperties},
     },

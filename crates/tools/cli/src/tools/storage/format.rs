@@ -13,12 +13,14 @@ use ottla_metadata::{
 };
 use ottla_protocol::metadata::MetadataRecord;
 use ottla_storage::{
-    directory::{
-        Layout, METADATA_LOG, has_metadata_records,
-        meta_properties::{Expected, Identity, META_PROPERTIES, MetaProperties, agree},
+    broker::{
+        directory::{
+            Layout, METADATA_LOG, has_metadata_records,
+            meta_properties::{Expected, Identity, META_PROPERTIES, MetaProperties, agree},
+        },
+        snapshot::{self, SnapshotError},
     },
     fs::{FileSystem as _, OsFileSystem},
-    snapshot::{self, SnapshotError},
 };
 use ottla_types::{Saturate, Uuid, WallMs};
 

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, path::Path};
 
 use ottla_storage::{
-    directory::{
+    broker::directory::{
         Layout,
         meta_properties::{META_PROPERTIES, MetaProperties},
     },

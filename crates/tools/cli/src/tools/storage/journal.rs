@@ -6,9 +6,11 @@
 use std::{path::Path, sync::Arc};
 
 use ottla_storage::{
-    directory::{DirectoryError, LogDirectory, META_PROPERTIES},
+    broker::{
+        directory::{DirectoryError, LogDirectory, META_PROPERTIES},
+        journal::{JOURNAL, JournaledLog, Leftover, LogState},
+    },
     fs::{FileSystem, OsFileSystem},
-    journal::{JOURNAL, JournaledLog, Leftover, LogState},
 };
 
 use super::failed;

@@ -6,9 +6,11 @@
 use std::{path::Path, sync::Arc};
 
 use ottla_storage::{
-    directory::Layout,
+    broker::{
+        directory::Layout,
+        journal::{self, Report, WrittenBack},
+    },
     fs::{FileSystem, OsFileSystem},
-    journal::{self, Report, WrittenBack},
 };
 
 use super::{directories, failed, settings::Settings};

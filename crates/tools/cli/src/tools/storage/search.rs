@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ottla_storage::directory::Layout;
+use ottla_storage::broker::directory::Layout;
 
 use super::settings::Settings;
 use crate::{

@@ -4,7 +4,7 @@
 use ottla_config::{
     BrokerConfig, ConfigError, MULTI_NODE_ADVICE, Sources, default_log_dir, parse_override,
 };
-use ottla_storage::directory::Expected;
+use ottla_storage::broker::directory::Expected;
 
 use crate::{
     args::argparse::Matches,

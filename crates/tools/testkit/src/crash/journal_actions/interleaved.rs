@@ -6,7 +6,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use ottla_storage::fs::{FileSystem, Reason};
+use ottla_storage::{broker::Reason, fs::FileSystem};
 
 use super::OpenDirectory;
 use crate::crash::{

@@ -13,7 +13,7 @@ use std::{
 
 use ottla_config::BrokerConfig;
 use ottla_storage::{
-    directory::{Identity, LOCK, META_PROPERTIES, MetaProperties},
+    broker::directory::{Identity, LOCK, META_PROPERTIES, MetaProperties},
     fs::{FileSystem, MemoryFileSystem},
 };
 use ottla_types::{BrokerId, Uuid};

@@ -6,8 +6,9 @@ use std::{
     sync::Arc,
 };
 
-use ottla_storage::fs::{
-    Access, DirEntry, File, FileSystem, Lock, MemoryFileSystem, Metadata, OpenFiles,
+use ottla_storage::{
+    broker::OpenFiles,
+    fs::{Access, DirEntry, File, FileSystem, Lock, MemoryFileSystem, Metadata},
 };
 
 /// The calls that a mounted disk accepts.
@@ -60,7 +61,7 @@ impl Mounted {
 }
 
 impl FileSystem for Mounted {
-    fn volume(&self, path: &Path) -> io::Result<Option<ottla_storage::fs::Volume>> {
+    fn volume(&self, path: &Path) -> io::Result<Option<ottla_storage::broker::Volume>> {
         self.disk.volume(path)
     }
 

@@ -8,9 +8,13 @@ use std::{
 
 use ottla_node::{Directory, FormatError};
 use ottla_storage::{
-    directory::{DirectoryError, Expected, Layout, META_PROPERTIES, inventory::DirectoryHistory},
+    broker::{
+        directory::{
+            DirectoryError, Expected, Layout, META_PROPERTIES, inventory::DirectoryHistory,
+        },
+        journal::{self, JOURNAL, Report},
+    },
     fs::MemoryFileSystem,
-    journal::{self, JOURNAL, Report},
 };
 use ottla_types::{BrokerId, Mono, Now, Uuid, WallMs, text::counted};
 

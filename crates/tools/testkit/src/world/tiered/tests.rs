@@ -317,7 +317,7 @@ fn a_local_segment_that_goes_before_its_upload_is_found() {
     script.create(T, &[1], &[]);
     script.write(T, 3);
     let (log, now) = (script.replica(1, T).unwrap().log(), script.node(1).now());
-    let retention = ottla_storage::LocalRetention::new(-1, 1, Offset(2));
+    let retention = ottla_storage::broker::LocalRetention::new(-1, 1, Offset(2));
     log.tiering()
         .apply_local_retention(now, Offset(3), retention)
         .unwrap();

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use ottla_interbroker::RawResponse;
 use ottla_protocol::messages::{FetchResponse, fetch_response::PartitionData};
 use ottla_replication::{EpochEnd, Reaction};
-use ottla_storage::AppendError;
+use ottla_storage::broker::AppendError;
 use ottla_types::{ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, Saturate as _};
 
 use super::{Fetcher, SessionPartition};

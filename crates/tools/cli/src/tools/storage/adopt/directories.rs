@@ -8,11 +8,13 @@ use std::{
 
 use ottla_config::BrokerConfig;
 use ottla_storage::{
-    LogSummary,
-    directory::{
-        DirectoryError, Expected, Identity, Layout, LogDirectory, META_PROPERTIES,
-        MetaPropertiesError, PartitionDirectory, Role, inventory::DIRECTORIES, meta_properties,
-        parse_name, partition_metadata,
+    broker::{
+        LogSummary,
+        directory::{
+            DirectoryError, Expected, Identity, Layout, LogDirectory, META_PROPERTIES,
+            MetaPropertiesError, PartitionDirectory, Role, inventory::DIRECTORIES, meta_properties,
+            parse_name, partition_metadata,
+        },
     },
     fs::{FileSystem, OsFileSystem},
 };

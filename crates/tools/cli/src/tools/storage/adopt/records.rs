@@ -93,7 +93,7 @@ mod tests {
     use std::path::PathBuf;
 
     use ottla_metadata::{Image, Position};
-    use ottla_storage::directory::{PartitionDirectory, Role};
+    use ottla_storage::broker::directory::{PartitionDirectory, Role};
     use ottla_types::{TopicPartition, Uuid};
 
     use super::*;

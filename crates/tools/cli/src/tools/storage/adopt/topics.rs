@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_storage::directory::PartitionDirectory;
+use ottla_storage::broker::directory::PartitionDirectory;
 use ottla_types::{LeaderEpoch, PartitionIndex, TopicId, Uuid, text::abridged};
 
 /// A partition directory.
@@ -112,7 +112,7 @@ const NAMED_MAX: usize = 10;
 
 #[cfg(test)]
 mod tests {
-    use ottla_storage::directory::Role;
+    use ottla_storage::broker::directory::Role;
     use ottla_types::TopicPartition;
 
     use super::*;
