@@ -51,13 +51,13 @@ mod error;
 pub mod incomplete;
 pub mod inventory;
 pub mod kept;
-mod layout;
+pub(crate) mod layout;
 pub mod meta_properties;
 pub mod partition_metadata;
 mod partition_name;
 pub mod scrub_state;
 mod standalone;
-mod start_copy;
+pub(crate) mod start_copy;
 
 use std::{
     ffi::OsString,
@@ -78,14 +78,12 @@ pub use self::{
     partition_metadata::PARTITION_METADATA,
     partition_name::{Role, current_name, parse_name, suffixed_name},
 };
+pub use crate::fs::held::LOCK;
 use crate::{
     file_names::{UNSYNCED, segment_paths},
     fs::{Access, DirEntry, FileSystem, Lock, Reason, rewrite},
     snapshot::SnapshotId,
 };
-
-/// The name of the lock file.
-pub const LOCK: &str = ".lock";
 
 /// The directory of the metadata log, which is not one of the broker's partitions.
 pub const METADATA_LOG: &str = "__cluster_metadata-0";
@@ -720,7 +718,7 @@ fn remove_unless_busy(fs: &dyn FileSystem, path: &Path) -> Result<bool, Director
 }
 
 /// Reads a file; `None` if there is none.
-fn read(fs: &dyn FileSystem, file: &Path) -> Result<Option<Vec<u8>>, DirectoryError> {
+pub(crate) fn read(fs: &dyn FileSystem, file: &Path) -> Result<Option<Vec<u8>>, DirectoryError> {
     match fs.read(file) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),

@@ -5,7 +5,9 @@
 //!
 //! F1  `File::write_at` writes all bytes or fails; after a failure the file may hold any prefix
 //! F2  written bytes survive a power cut only after `File::sync_data`; names only after `sync_dir`
+//! F3  `OsFileSystem` changes nothing in a directory that another process has locked
 
+pub(crate) mod held;
 mod memory;
 pub(crate) mod open_files;
 pub(crate) mod os;
@@ -245,6 +247,16 @@ pub trait FileSystem: Debug + Send + Sync {
     /// # Errors
     /// `WouldBlock` if the file is locked.
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Lock>>;
+
+    /// Keeps other processes from locking `directory`, or a broker's log directory above it, until the result is dropped.
+    /// Returns `None` if no other process can reach the files. A wrapper should forward this call.
+    ///
+    /// # Errors
+    /// `ResourceBusy` if another process has such a lock.
+    fn claim(&self, directory: &Path) -> io::Result<Option<Box<dyn Lock>>> {
+        let _ = directory;
+        Ok(None)
+    }
 
     /// The size and the free space, in bytes, of the volume that holds `path`; `None` if they are
     /// unknown.

@@ -31,7 +31,7 @@ use std::{
 use ottla_types::{LeaderEpoch, Mono, Offset, ProducerId};
 use parking_lot::Mutex;
 
-use crate::{directory::incomplete::Incomplete, fault::Fault, fs::FileSystem};
+use crate::{directory::incomplete::Incomplete, fault::Fault, fs::{FileSystem, Lock}};
 
 mod append;
 mod buffers;
@@ -127,7 +127,7 @@ pub use views::{Cleaning, Repair, Tiering};
 /// also compacts a log. Most other methods are for a [broker](crate::broker).
 ///
 /// The directory belongs to the log alone, and is created if it does not exist. Only one process at
-/// a time can open it, even to read: others get [`OpenError::InUse`].
+/// a time can open it: others get [`OpenError::InUse`], and can use a [`PartitionReader`](crate::PartitionReader).
 ///
 /// # Durability
 ///
@@ -243,6 +243,8 @@ pub struct Log {
     journal: OnceLock<Box<Membership>>,
     /// For a log outside of a broker's log directories. `None` inside once the log is closed.
     own_directory: Option<Box<Mutex<Option<OwnDirectory>>>>,
+    /// Keeps other processes out of a log directory that the caller has not locked.
+    claim: Mutex<Option<Box<dyn Lock>>>,
 }
 
 /// State of the appends.

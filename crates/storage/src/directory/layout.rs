@@ -150,7 +150,7 @@ impl Layout {
 }
 
 /// The `meta.properties` of a directory; `None` if there is no such file or directory.
-fn meta_properties(
+pub(crate) fn meta_properties(
     fs: &dyn FileSystem,
     directory: &Path,
 ) -> Result<Option<MetaProperties>, DirectoryError> {

@@ -17,9 +17,7 @@ use ottla_types::{
 };
 
 use super::MetaPropertiesError;
-
-/// The name of the file.
-pub const META_PROPERTIES: &str = "meta.properties";
+pub use crate::fs::held::META_PROPERTIES;
 
 /// The content of a `meta.properties`.
 #[derive(Clone, Debug, PartialEq, Eq)]

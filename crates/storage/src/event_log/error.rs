@@ -20,10 +20,10 @@ use crate::{
 #[non_exhaustive]
 pub enum EventLogError {
     /// Another log has the directory open.
-    #[error("{} is already open, in this process or in another", .0.display())]
+    #[error("{} is already open, in this process or in another. To read its records, use ottla_storage::PartitionReader", .0.display())]
     InUse(PathBuf),
     /// The directory is a partition or a log directory of a broker.
-    #[error("{} belongs to a broker", .0.display())]
+    #[error("{} belongs to a broker. To read its records, use ottla_storage::DirectoryReader or PartitionReader", .0.display())]
     OwnedByBroker(PathBuf),
     /// An option has a value outside its range.
     #[error("{0}")]
@@ -106,6 +106,7 @@ impl Cause for StorageError {
             Self::Corrupt { ref source, .. } => {
                 EventLogError::damaged(dir, format!("{self}: {source}"))
             }
+            Self::InUse(path) => EventLogError::InUse(path),
             Self::Closed => EventLogError::other(dir, self),
         }
     }

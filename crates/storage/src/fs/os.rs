@@ -20,6 +20,7 @@ use rustix::{buffer::spare_capacity, io::Errno};
 
 use super::{
     Access, DirEntry, File, FileSystem, Footprint, Lock, Metadata, Volume,
+    held::{self, HeldLock},
     open_files::with_room,
     platform::{self, Descriptor},
     precedence::Commits,
@@ -31,6 +32,8 @@ const FILE_MODE: u32 = 0o660;
 const DIRECTORY_MODE: u32 = 0o770;
 
 /// The file system of the machine.
+///
+/// A call that would change a directory which another process has locked, such as that of a running broker, fails with `ResourceBusy`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OsFileSystem;
 
@@ -62,6 +65,9 @@ impl FileSystem for OsFileSystem {
     }
 
     fn open(&self, path: &Path, access: Access) -> io::Result<Arc<dyn File>> {
+        if access != Access::Read {
+            held::check(held::parent(path))?;
+        }
         let mut options = OpenOptions::new();
         options.read(true).mode(FILE_MODE);
         match access {
@@ -84,6 +90,7 @@ impl FileSystem for OsFileSystem {
     }
 
     fn open_durable(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        held::check(held::parent(path))?;
         match platform::open_write_through(path)? {
             Some(file) => Ok(Arc::new(OsFile {
                 commits: Some(Commits::register(file.as_fd())),
@@ -111,6 +118,7 @@ impl FileSystem for OsFileSystem {
     }
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
+        held::check(path)?;
         DirBuilder::new()
             .recursive(true)
             .mode(DIRECTORY_MODE)
@@ -140,14 +148,19 @@ impl FileSystem for OsFileSystem {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        held::check(from)?;
+        held::check(held::parent(from))?;
+        held::check(held::parent(to))?;
         fs::rename(from, to)
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
+        held::check(held::parent(path))?;
         release::remove_file(path)
     }
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
+        held::check(path)?;
         with_room(|| release::remove_large_files(path))?;
         with_room(|| fs::remove_dir_all(path))
     }
@@ -164,22 +177,12 @@ impl FileSystem for OsFileSystem {
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Lock>> {
-        loop {
-            let mut options = OpenOptions::new();
-            options.read(true).write(true).create(true).truncate(false);
-            let lock = platform::FileLock::acquire(path, &options)?;
-            // Apache Kafka removes its lock file when it stops. Then the locked file may be
-            // unlinked, and another process may lock a new file at the path.
-            let locked = lock.file().metadata()?;
-            match fs::metadata(path) {
-                Ok(named) if (named.dev(), named.ino()) == (locked.dev(), locked.ino()) => {
-                    return Ok(Box::new(lock));
-                }
-                Ok(_) => {}
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                Err(error) => return Err(error),
-            }
-        }
+        held::check_above(held::parent(path))?;
+        Ok(Box::new(HeldLock::acquire(path)?))
+    }
+
+    fn claim(&self, directory: &Path) -> io::Result<Option<Box<dyn Lock>>> {
+        Ok(Some(Box::new(held::claim(directory)?)))
     }
 }
 
@@ -190,8 +193,6 @@ impl FileSystem for OsFileSystem {
 pub fn sync_all(file: &fs::File) -> io::Result<()> {
     platform::sync_directory(file)
 }
-
-impl Lock for platform::FileLock {}
 
 #[derive(Debug)]
 struct OsFile {

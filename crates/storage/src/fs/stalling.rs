@@ -258,6 +258,10 @@ impl FileSystem for StallingFileSystem {
         self.fs.lock(path)
     }
 
+    fn claim(&self, directory: &Path) -> io::Result<Option<Box<dyn Lock>>> {
+        self.fs.claim(directory)
+    }
+
     fn space(&self, path: &Path) -> io::Result<Option<(u64, u64)>> {
         self.stalls.pass(Call::Read, path);
         self.fs.space(path)

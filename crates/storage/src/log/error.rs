@@ -26,6 +26,9 @@ pub enum StorageError {
     /// An earlier write or sync failed. The log refuses all calls until it is opened again.
     #[error("the log is out of service since an earlier failure")]
     Latched(#[source] Fault),
+    /// Another process, such as a running broker, has locked the log's directory or the log directory above it.
+    #[error("another process is using {}. To read its records, use ottla_storage::PartitionReader", .0.display())]
+    InUse(PathBuf),
     /// The log was closed.
     #[error("the log is closed")]
     Closed,
@@ -49,7 +52,7 @@ impl StorageError {
     pub fn damaged_segment(&self) -> Option<Offset> {
         match self {
             Self::Corrupt { path, .. } => crate::file_names::base_of(path),
-            Self::Io(_) | Self::Latched(_) | Self::Closed => None,
+            Self::Io(_) | Self::Latched(_) | Self::InUse(_) | Self::Closed => None,
         }
     }
 
@@ -58,7 +61,7 @@ impl StorageError {
     pub const fn fault(&self) -> Option<&Fault> {
         match self {
             Self::Io(fault) | Self::Latched(fault) => Some(fault),
-            Self::Closed | Self::Corrupt { .. } => None,
+            Self::InUse(_) | Self::Closed | Self::Corrupt { .. } => None,
         }
     }
 
@@ -66,7 +69,7 @@ impl StorageError {
     #[must_use]
     pub const fn code(&self) -> ErrorCode {
         match self {
-            Self::Io(_) | Self::Latched(_) | Self::Closed => ErrorCode::KAFKA_STORAGE_ERROR,
+            Self::Io(_) | Self::Latched(_) | Self::InUse(_) | Self::Closed => ErrorCode::KAFKA_STORAGE_ERROR,
             Self::Corrupt { .. } => ErrorCode::CORRUPT_MESSAGE,
         }
     }

@@ -179,7 +179,11 @@ impl OpenMode {
 }
 
 impl Log {
-    /// Opens the log in `dir`, which is created if it does not exist.
+    /// Opens the log in `dir` for writing, as a broker does. The directory is created if it does not exist. To read a broker's
+    /// partition, use [`PartitionReader`](crate::PartitionReader), since this call changes the files.
+    ///
+    /// No other process can start a broker on the log directory above `dir` until the log is closed or dropped. Within this
+    /// process, the caller must not open a log twice.
     ///
     /// After a clean stop no record is read. Otherwise everything from the recovery point on is
     /// read, and the log ends before the first batch that is damaged or incomplete. If intact
@@ -190,7 +194,8 @@ impl Log {
     /// [`delete_records_before`](Self::delete_records_before) gives them up.
     ///
     /// # Errors
-    /// [`StorageError`] when the disk fails, or a file has an unknown version (a [`Fault`] of the kind
+    /// [`StorageError::InUse`] if another process has locked `dir`, or the log directory above it. Other variants when the disk fails, or
+    /// a file has an unknown version (a [`Fault`] of the kind
     /// `Unsupported`). Damage is repaired, and logged or reported in [`Recovered`].
     pub fn open(
         fs: Arc<dyn FileSystem>,
@@ -200,7 +205,11 @@ impl Log {
     ) -> Result<(Self, Recovered), StorageError> {
         let OpenOptions { state, mode } = options.into();
         let config = config.into();
-        match mode {
+        let claim = fs.claim(&dir).map_err(|error| match error.kind() {
+            std::io::ErrorKind::ResourceBusy => StorageError::InUse(dir.clone()),
+            _ => Fault::new("lock", &dir, error).into(),
+        })?;
+        let (log, recovered) = match mode {
             OpenMode::Plain | OpenMode::Tiered | OpenMode::Unlisted => {
                 Self::open_once(fs, dir, config, state, mode)
             }
@@ -210,7 +219,9 @@ impl Log {
             OpenMode::Sole(replica, evidence) => {
                 Self::open_hosted(&fs, &dir, &config, state, replica, false, evidence)
             }
-        }
+        }?;
+        *log.claim.lock() = claim;
+        Ok((log, recovered))
     }
 
     pub(super) fn open_once(
@@ -543,6 +554,7 @@ impl Opening {
             marker_searches: Mutex::default(),
             journal: OnceLock::new(),
             own_directory: None,
+            claim: Mutex::new(None),
         };
         (log, self.recovered)
     }

@@ -30,10 +30,10 @@ use crate::{
 #[non_exhaustive]
 pub enum OpenError {
     /// Another log has the directory open, in this process or in another.
-    #[error("{} is already open, in this process or in another", .0.display())]
+    #[error("{} is already open, in this process or in another. To read its records, use ottla_storage::PartitionReader", .0.display())]
     InUse(PathBuf),
     /// The directory belongs to a broker: one of its partitions, or one of its log directories.
-    #[error("{} belongs to a broker", .0.display())]
+    #[error("{} belongs to a broker. To read its records, use ottla_storage::DirectoryReader or PartitionReader", .0.display())]
     OfBroker(PathBuf),
     /// The disk failed.
     #[error(transparent)]
@@ -190,6 +190,7 @@ impl Log {
 
     /// Lets others open the directory.
     pub(super) fn release_own_directory(&self) {
+        drop(self.claim.lock().take());
         if let Some(own) = &self.own_directory {
             let released = own.lock().take();
             drop(released);
