@@ -57,14 +57,14 @@ pub use crate::{
         space::{Account, Balance, Counting, Footprint, Volume},
     },
     log::{
-        AbortedTransaction, AppendError, Appended, ChangedFiles, CleanError, Cleaned, Cleaning,
-        Cut, DamagedSegment, DeletedRecords, Dirtiness, Evidence, FetchRead, LocalRetention,
-        LogSlice, LogSummary, OffsetMapFull, OpenError, OpenMode, OpenOptions, Patch,
-        ProducerBatch, ProducerState, ReadError, Recovered, Repair, ReplicaState, RestartError,
-        SealedSegment, SegmentCheck, SegmentReader, SegmentRepair, SegmentSummary, SetAside,
-        StorageError, Throttle, Tiering, TimestampedOffset, Unread, UnverifiedBatch, Verification,
-        VerificationGuard, close_together, is_empty_batch, last_empty_batch, next_to_clean,
-        suspicions, sync_together, without_empty_batches,
+        AbortedTransaction, AppendError, Appended, BatchFile, ChangedFiles, CleanError, Cleaned,
+        Cleaning, Cut, DamagedSegment, DeletedRecords, Dirtiness, Evidence, FetchRead, FilePart,
+        LocalRetention, LogSlice, LogSummary, OffsetMapFull, OpenError, OpenMode, OpenOptions,
+        Patch, ProducerBatch, ProducerState, ReadError, Recovered, Repair, ReplicaState,
+        RestartError, SealedSegment, SegmentCheck, SegmentReader, SegmentRepair, SegmentSummary,
+        SetAside, StorageError, Throttle, Tiering, TimestampedOffset, Unread, UnverifiedBatch,
+        Verification, VerificationGuard, close_together, is_empty_batch, last_empty_batch,
+        next_to_clean, suspicions, sync_together, without_empty_batches,
     },
 };
 

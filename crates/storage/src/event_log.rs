@@ -256,11 +256,11 @@ impl<'a> IntoIterator for &'a EventLog {
     }
 }
 
-fn signed(offset: u64) -> Offset {
+pub(crate) fn signed(offset: u64) -> Offset {
     Offset(offset.saturate())
 }
 
 #[inline]
-fn unsigned(offset: Offset) -> u64 {
+pub(crate) fn unsigned(offset: Offset) -> u64 {
     offset.0.saturate()
 }

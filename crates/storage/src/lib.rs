@@ -1,4 +1,4 @@
-//! A durable, append-only log in Apache Kafka's file format. Start with [`EventLog`].
+//! A durable, append-only log in Apache Kafka's file format. Start with [`EventLog`], or read a broker's files with [`DirectoryReader`].
 //!
 //! ```
 //! use ottla_storage::{EventLog, Record};
@@ -28,6 +28,8 @@
 //! | open a damaged log | [`EventLogOptions::repair`] |
 //! | test without a disk, or with power cuts | [`EventLogOptions::file_system`] |
 //! | build a key-value store | the crate's README, and the example `key_value` |
+//! | use a log from async code | the example `outbox` |
+//! | read a partition of Ottla or Apache Kafka, or a log that another process has open | [`PartitionReader`] |
 //!
 //! [`Log`] is the engine below `EventLog`, for your own timestamps, compression and truncation.
 
@@ -39,13 +41,15 @@ mod file_names;
 pub mod fs;
 mod journal;
 mod log;
+mod reader;
 mod snapshot;
 
 pub use event_log::{
     Event, EventLog, EventLogError, EventLogOptions, Events, Interrupt, Keep, Record,
 };
 pub use fault::Fault;
-pub use log::{CleanTools, Log, LogConfig, OffsetMap, OpenState};
+pub use log::{CleanTools, Log, LogConfig, OffsetMap, OpenState, offline::ReaderError};
+pub use reader::{DirectoryReader, PartitionReader, StoredEvents};
 #[doc(no_inline)]
 pub use {
     ottla_records::{OutputLimit, RecordDraft},

@@ -31,9 +31,14 @@ use std::{
 use ottla_types::{LeaderEpoch, Mono, Offset, ProducerId};
 use parking_lot::Mutex;
 
-use crate::{directory::incomplete::Incomplete, fault::Fault, fs::{FileSystem, Lock}};
+use crate::{
+    directory::incomplete::Incomplete,
+    fault::Fault,
+    fs::{FileSystem, Lock},
+};
 
 mod append;
+mod batch_file;
 mod buffers;
 mod changed_files;
 mod clean;
@@ -46,6 +51,7 @@ mod error;
 mod file_bytes;
 mod index;
 mod lookup;
+pub(crate) mod offline;
 mod open;
 mod own_directory;
 mod producers;
@@ -71,6 +77,7 @@ mod unread;
 mod views;
 
 pub use append::Appended;
+pub use batch_file::{BatchFile, FilePart};
 pub use changed_files::ChangedFiles;
 pub use clean::{
     CleanError, CleanTools, Cleaned, Dirtiness, OffsetMap, OffsetMapFull, Throttle, next_to_clean,

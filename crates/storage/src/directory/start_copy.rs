@@ -4,7 +4,10 @@
 //! record. The copy has the name of the temporary file with which Apache Kafka and every release replace the checkpoint.
 //! So the copy is gone or invalid as soon as it would be outdated, and needs no sync.
 
-use std::{io, path::PathBuf};
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
 
 use ottla_records::crc32c;
 use ottla_types::Offset;
@@ -14,23 +17,23 @@ use super::{
     checkpoint::{self, OffsetCheckpoint, PartitionOffsets},
     read,
 };
-use crate::fs::{Access, write_whole};
+use crate::fs::{Access, FileSystem, write_whole};
 
 fn checksum_line(text: &[u8]) -> String {
     format!("{:08x}\n", crc32c(text))
 }
 
-impl LogDirectory {
-    fn start_copy(&self) -> PathBuf {
-        self.path
-            .join(OffsetCheckpoint::LogStart.file_name())
-            .with_extension("tmp")
-    }
+fn path_in(directory: &Path) -> PathBuf {
+    let checkpoint = directory.join(OffsetCheckpoint::LogStart.file_name());
+    checkpoint.with_extension("tmp")
+}
 
+impl LogDirectory {
     /// Writes the copy of offsets that were just stored. Without it, only the protection is lost.
     #[doc(hidden)]
     pub fn protect_log_starts(&self, offsets: &PartitionOffsets) {
-        let (path, text) = (self.start_copy(), checkpoint::encode_offsets(offsets));
+        let path = path_in(&self.path);
+        let text = checkpoint::encode_offsets(offsets);
         let write = || -> io::Result<()> {
             let file = self.fs.open(&path, Access::Create)?;
             write_whole(&*file, (checksum_line(text.as_bytes()) + &text).as_bytes())
@@ -48,31 +51,40 @@ impl LogDirectory {
     /// When the disk fails.
     #[doc(hidden)]
     pub fn check_log_starts(&self, offsets: &mut PartitionOffsets) -> Result<bool, DirectoryError> {
-        let path = self.start_copy();
-        let bytes = read(&*self.fs, &path)?.unwrap_or_default();
-        let parts = bytes.split_at_checked(checksum_line(&[]).len());
-        let Some((_, text)) = parts.filter(|(line, text)| *line == checksum_line(text).as_bytes())
-        else {
-            return Ok(false);
-        };
-        let (copy, mut is_lowered) = (checkpoint::parse_offsets(&path, text)?, false);
-        for (name, offset) in offsets {
-            let right = copy.get(name).copied().unwrap_or(Offset(0));
-            if *offset > right {
-                tracing::error!(
-                    "The stored log start offset {offset} of {name} is damaged. Using {right} from {}",
-                    path.display()
-                );
-                (*offset, is_lowered) = (right, true);
-            }
-        }
-        Ok(is_lowered)
+        check(&*self.fs, &self.path, offsets)
     }
+}
+
+/// [`LogDirectory::check_log_starts`] for a directory that is not locked.
+pub(crate) fn check(
+    fs: &dyn FileSystem,
+    directory: &Path,
+    offsets: &mut PartitionOffsets,
+) -> Result<bool, DirectoryError> {
+    let path = path_in(directory);
+    let bytes = read(fs, &path)?.unwrap_or_default();
+    let parts = bytes.split_at_checked(checksum_line(&[]).len());
+    let Some((_, text)) = parts.filter(|(line, text)| *line == checksum_line(text).as_bytes())
+    else {
+        return Ok(false);
+    };
+    let (copy, mut is_lowered) = (checkpoint::parse_offsets(&path, text)?, false);
+    for (name, offset) in offsets {
+        let right = copy.get(name).copied().unwrap_or(Offset(0));
+        if *offset > right {
+            tracing::error!(
+                "The stored log start offset {offset} of {name} is damaged. Using {right} from {}",
+                path.display()
+            );
+            (*offset, is_lowered) = (right, true);
+        }
+    }
+    Ok(is_lowered)
 }
 
 #[cfg(test)]
 mod tests {
-    use std::{path::Path, sync::Arc};
+    use std::sync::Arc;
 
     use super::*;
     use crate::fs::MemoryFileSystem;

@@ -111,7 +111,7 @@ impl Event {
         timestamp_ms: 0,
     };
 
-    /// The time of the append, in whole milliseconds.
+    /// The record's timestamp, in whole milliseconds. In an [`EventLog`](super::EventLog), it is the time of the append.
     #[must_use]
     pub fn time(&self) -> SystemTime {
         UNIX_EPOCH + Duration::from_millis(self.timestamp_ms.max(0).saturate())
@@ -124,7 +124,7 @@ impl Event {
     }
 
     #[inline]
-    pub(super) fn of(record: &RecordView<'_>) -> Self {
+    pub(crate) fn of(record: &RecordView<'_>) -> Self {
         let mut event = Self::EMPTY;
         event.assign(record);
         event

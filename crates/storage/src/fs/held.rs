@@ -179,7 +179,9 @@ fn formatted_above(directory: &Path) -> io::Result<Vec<PathBuf>> {
     });
     // The ancestors of a path with `..` need not be above it.
     let named = Some(&named).filter(|it| !goes_up(it));
-    let paths = real.iter().chain(named.filter(|it| real.as_ref() != Some(it)));
+    let paths = real
+        .iter()
+        .chain(named.filter(|it| real.as_ref() != Some(it)));
     let above = paths.flat_map(|it| it.ancestors().skip(1));
     let formatted = above.filter(|it| it.join(META_PROPERTIES).exists());
     Ok(formatted.map(Path::to_owned).collect())

@@ -9,6 +9,7 @@ use crate::{
     fs::{Call, Crash, MemoryFileSystem, StallingFileSystem},
 };
 
+mod offline;
 mod stale;
 mod unreadable;
 mod wipe;

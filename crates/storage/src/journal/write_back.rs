@@ -28,6 +28,7 @@ use crate::{
 
 mod compare;
 mod fit;
+mod overlay;
 
 pub use compare::{JournaledLog, LogState};
 use fit::Fit;

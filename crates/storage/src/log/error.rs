@@ -69,7 +69,9 @@ impl StorageError {
     #[must_use]
     pub const fn code(&self) -> ErrorCode {
         match self {
-            Self::Io(_) | Self::Latched(_) | Self::InUse(_) | Self::Closed => ErrorCode::KAFKA_STORAGE_ERROR,
+            Self::Io(_) | Self::Latched(_) | Self::InUse(_) | Self::Closed => {
+                ErrorCode::KAFKA_STORAGE_ERROR
+            }
             Self::Corrupt { .. } => ErrorCode::CORRUPT_MESSAGE,
         }
     }

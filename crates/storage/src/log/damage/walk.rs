@@ -62,7 +62,7 @@ pub(in crate::log) struct Walk {
     given_at: u64,
     chunk: u64,
     /// Whether the offsets after the last batch are a hole.
-    is_short: bool,
+    pub(in crate::log) is_short: bool,
     /// Whether the last batch had message format 2, after which no older one is expected.
     has_current_format: bool,
 }
@@ -143,6 +143,11 @@ impl Walk {
     /// Makes a new walk take the bytes at `position` from `bytes` instead of the file.
     pub(in crate::log) fn use_bytes(&mut self, position: u64, bytes: Bytes) {
         (self.given_at, self.given) = (position, bytes);
+    }
+
+    /// Whether the disk has refused a read.
+    pub(in crate::log) fn has_failed(&self) -> bool {
+        self.file.has_failed()
     }
 
     /// Reads ahead by at most `bytes`.
@@ -253,6 +258,11 @@ impl Walk {
             let window = self.read(at..at + 4096);
             let mut fronts = window.windows((MAGIC_AT + 1).saturate());
             let count = fronts.len();
+            // Preallocated space can be a gigabyte of zeros.
+            if window == [0; 4096] {
+                at = at.saturating_add(count.saturate());
+                continue;
+            }
             let magic = fronts.position(|it| match it {
                 [.., 2] => true,
                 // The size rules out zeroed bytes.
@@ -285,9 +295,8 @@ impl Walk {
         let mut has_only = |byte: u8| {
             let mut steps = (start..end).step_by(CHUNK.saturate());
             steps.all(|at| {
-                self.read(at..end.min(at + CHUNK))
-                    .iter()
-                    .all(|it| *it == byte)
+                let mut blocks = self.read(at..end.min(at + CHUNK)).chunks(4096);
+                blocks.all(|it| [byte; 4096].starts_with(it))
             })
         };
         let absence = if has_only(0) {

@@ -10,6 +10,7 @@ mod batches;
 mod empty_batches;
 pub(super) mod legacy;
 mod malformed;
+mod offline;
 mod power;
 mod set_aside;
 
