@@ -401,6 +401,7 @@ fn read_frame(mut stream: &TcpStream) -> Result<Option<Vec<u8>>> {
 mod tests {
     use ottla_groups::{
         Uuid,
+        broker::{Hosted as _, OwnSettings},
         messages::{
             ConsumerGroupHeartbeatRequest, OffsetCommitRequest, OffsetFetchRequest,
             offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic},
@@ -434,7 +435,7 @@ mod tests {
         let dir = tempfile::tempdir()?;
         let topics = BTreeMap::from([("orders".into(), (ORDERS, 1))]);
         let mut groups = Groups::open(dir.path(), topics.clone())?;
-        let mut own = ottla_groups::OwnSettings::default();
+        let mut own = OwnSettings::default();
         own.consumer.assignment_interval = Duration::ZERO;
         groups.coordinator.default_settings_changed(own);
         let mut heartbeat = ConsumerGroupHeartbeatRequest {

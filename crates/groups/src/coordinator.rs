@@ -17,7 +17,7 @@ use ottla_types::{
 
 use crate::{
     classic::group::Group,
-    config::{ConfigError, GroupConfig, OwnSettings},
+    config::{ConfigError, GroupConfig},
     consumer::{self, ConsumerGroups},
     journal::{Context, Journal, Output, Write},
     member_ids::MemberIds,
@@ -46,7 +46,7 @@ pub(crate) enum GroupKind {
 
 /// Whether the coordinator serves requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Phase {
+pub(crate) enum Phase {
     Loading,
     Active,
     Unloaded,
@@ -75,7 +75,7 @@ pub(crate) struct IncomingCall<'a> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Coordinator {
     pub(crate) config: GroupConfig,
-    phase: Phase,
+    pub(crate) phase: Phase,
     /// Classic groups.
     pub(crate) groups: BTreeMap<Arc<str>, Group>,
     pub(crate) consumer_groups: ConsumerGroups,
@@ -157,28 +157,6 @@ impl Coordinator {
     pub fn topics_changed(&mut self, topics: Arc<Topics>) {
         self.topics = topics;
         self.topics_update += 1;
-    }
-
-    /// Whether there are groups that depend on the topics of the cluster.
-    #[must_use]
-    pub fn has_subscribed_groups(&self) -> bool {
-        !self.consumer_groups.is_empty()
-            || !self.share_groups.is_empty()
-            || !self.streams_groups.is_empty()
-    }
-
-    /// The settings of a single group have changed. `None` gives it the defaults again.
-    pub fn group_settings_changed(&mut self, group: &str, settings: Option<OwnSettings>) {
-        let overrides = &mut self.config.overrides;
-        match settings {
-            Some(settings) => _ = overrides.insert(group.into(), settings),
-            None => _ = overrides.remove(group),
-        }
-    }
-
-    /// Replaces the settings of the groups that have none of their own.
-    pub fn default_settings_changed(&mut self, settings: OwnSettings) {
-        self.config.defaults = settings;
     }
 
     /// The high watermark has passed the marker that ends a transaction of `producer`. Its offsets become
@@ -512,31 +490,5 @@ impl Coordinator {
             journal: &mut self.journal,
         };
         (groups, cx)
-    }
-
-    /// Panics when an invariant of a group is broken. For tests and simulation.
-    pub fn check_invariants(&self) {
-        self.groups.values().for_each(Group::check_invariants);
-        let consumer_groups = self.consumer_groups.iter();
-        let share_groups = self.share_groups.iter();
-        let streams_groups = self.streams_groups.iter();
-        let ids: Vec<_> = (consumer_groups.clone().map(|group| &group.id))
-            .chain(share_groups.clone().map(|group| &group.id))
-            .chain(streams_groups.clone().map(|group| &group.id))
-            .collect();
-        consumer_groups.for_each(|group| group.latest().check_invariants());
-        share_groups.for_each(|group| group.latest().check_invariants());
-        streams_groups.for_each(|group| group.latest().check_invariants());
-        for id in ids {
-            let kinds = [
-                // While records are replayed, there are classic groups for the offsets of all groups.
-                self.phase == Phase::Active && self.groups.contains_key(id),
-                self.consumer_groups.latest(id).is_some(),
-                self.share_groups.latest(id).is_some(),
-                self.streams_groups.latest(id).is_some(),
-            ];
-            let count = kinds.into_iter().filter(|exists| *exists).count();
-            assert!(count <= 1, "K4: {id} is {count} groups");
-        }
     }
 }

@@ -51,17 +51,20 @@
 
 #![warn(clippy::wildcard_enum_match_arm)]
 
+// Rustdoc lists methods in the order of their modules, and the constructor belongs first.
+mod coordinator;
+
 mod admin;
 mod appends;
 mod assignment;
 mod assignor;
+pub mod broker;
 mod census;
 mod change;
 mod classic;
 mod commit;
 mod config;
 mod consumer;
-mod coordinator;
 mod epochs;
 mod exchange;
 mod fetch;
@@ -89,24 +92,15 @@ pub use assignor::Assignor;
 pub use census::GroupCounts;
 pub use config::{
     ConfigError, ConsumerGroupConfig, ConsumerGroupSettings, GroupConfig, MigrationPolicy,
-    OwnSettings, ShareGroupConfig, ShareGroupSettings, StreamsGroupConfig, StreamsGroupSettings,
+    ShareGroupConfig, ShareGroupSettings, StreamsGroupConfig, StreamsGroupSettings,
 };
-// For `consumer-groups --validate-regex`, and not part of the public API.
-#[doc(hidden)]
-pub use consumer::re2::compile as compile_re2;
 pub use consumer::{RegexJob, RegexMatches, TopicFilter};
 pub use coordinator::Coordinator;
 pub use exchange::{Exchange, ExchangeError};
 pub use journal::{Output, Transaction, WriteId};
 pub use record::{KeyValue, OFFSETS_TOPIC, RecordFault};
 pub use request::{Call, CallDetails, GroupReply, GroupRequest};
-#[doc(hidden)]
-pub use reset::starts_forced_reset;
-#[doc(hidden)]
-pub use saved::{TopicState, is_saved_offset};
 pub use share::{ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult};
-#[doc(hidden)]
-pub use streams::find_invalid_topics;
 pub use topics::{Topic, Topics};
 
 // Re-exports, so that programs need only this crate.

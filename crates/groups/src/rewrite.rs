@@ -12,9 +12,7 @@ use crate::{
 const OFFSETS_PER_BATCH: usize = 100;
 
 impl Coordinator {
-    /// Appends the committed offsets again. They keep their values and timestamps, so the coordinator's state does not change.
-    #[doc(hidden)]
-    pub fn rewrite_offsets(&mut self, now: Now) {
+    pub(crate) fn append_offsets_again(&mut self, now: Now) {
         let mut records = Vec::new();
         for (group, topics) in self.offsets.groups() {
             for (topic, partitions) in topics {

@@ -222,14 +222,40 @@ impl Batch {
     }
 }
 
-impl Coordinator {
+/// The methods of a [`Coordinator`] that keep the offsets of deleted topics while those can be undeleted.
+pub trait DeletedTopics {
     /// Saves the offsets of kept topics, restores those of undeleted topics, and deletes those of purged ones.
     /// Some records of offsets have no topic id, so `deleted_since` finds the topic that had a name at the time of a
     /// commit, if it was deleted since. `changed` has the topics whose state may differ from the last review, or is `None` for all.
     ///
     /// The coordinator must be loaded, and `state_of` at least as new as the metadata of all earlier coordinators.
-    #[doc(hidden)]
-    pub fn review_offsets(
+    fn review_offsets(
+        &mut self,
+        now: Now,
+        changed: Option<&[TopicId]>,
+        deleted_since: &dyn Fn(&str, WallMs) -> Option<TopicId>,
+        state_of: &mut dyn FnMut(TopicId) -> TopicState,
+    );
+
+    /// The time from which [`review_offsets`](Self::review_offsets) must be called, even if no topic changes.
+    #[must_use]
+    fn next_offset_review(&self) -> Option<Mono>;
+
+    /// Whether a group has saved offsets in a topic.
+    #[must_use]
+    fn has_saved_offsets(&self, group: &str, topic: TopicId) -> bool;
+
+    /// The topics for which a group has saved offsets.
+    #[must_use]
+    fn saved_topics(&self, group: &str) -> BTreeSet<TopicId>;
+
+    /// The groups with saved offsets in a topic, and the share groups with a state in it.
+    #[must_use]
+    fn saved_groups(&self, topic: TopicId) -> Vec<SavedGroup>;
+}
+
+impl DeletedTopics for Coordinator {
+    fn review_offsets(
         &mut self,
         now: Now,
         changed: Option<&[TopicId]>,
@@ -266,6 +292,57 @@ impl Coordinator {
         self.fail_unwritable(now);
     }
 
+    fn next_offset_review(&self) -> Option<Mono> {
+        self.saved.review_at
+    }
+
+    fn has_saved_offsets(&self, group: &str, topic: TopicId) -> bool {
+        self.saved.keys_of(topic).any(|it| *it.group == *group)
+    }
+
+    fn saved_topics(&self, group: &str) -> BTreeSet<TopicId> {
+        if self.saved.entries.is_empty() {
+            return BTreeSet::new();
+        }
+        let first = SavedKey {
+            group: group.into(),
+            topic: LOWEST_ID,
+            partition: i32::MIN,
+        };
+        let keys = self.saved.entries.range(first..).map(|it| it.0);
+        let own = keys.take_while(|it| *it.group == *group);
+        own.map(|it| it.topic).collect()
+    }
+
+    fn saved_groups(&self, topic: TopicId) -> Vec<SavedGroup> {
+        let mut counts = BTreeMap::<(&str, bool), usize>::new();
+        for key in self.saved.keys_of(topic) {
+            if self.kind(&key.group) != GroupKind::Share {
+                *counts.entry((&key.group, false)).or_default() += 1;
+            }
+        }
+        for group in self.share_groups.iter() {
+            let count = group
+                .latest()
+                .partitions
+                .initialized
+                .of_topic(topic)
+                .count();
+            counts.extend((count > 0).then_some(((&*group.id, true), count)));
+        }
+        let groups = counts
+            .into_iter()
+            .map(|((id, is_share), count)| SavedGroup {
+                id: id.to_owned(),
+                is_share,
+                has_members: self.is_empty(id) == Some(false),
+                partitions: count.saturate(),
+            });
+        groups.collect()
+    }
+}
+
+impl Coordinator {
     /// The offsets that must leave their groups, each with its topic's id if it is to be saved.
     fn offsets_without_topic(
         &self,
@@ -416,66 +493,5 @@ impl Coordinator {
             self.saved.absorb(&key, &name, entry).stage = Stage::Changed;
         }
         Ok(())
-    }
-
-    /// The time from which [`review_offsets`](Self::review_offsets) must be called, even if no topic changes.
-    #[doc(hidden)]
-    #[must_use]
-    pub const fn next_offset_review(&self) -> Option<Mono> {
-        self.saved.review_at
-    }
-
-    /// Whether a group has saved offsets in a topic.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn has_saved_offsets(&self, group: &str, topic: TopicId) -> bool {
-        self.saved.keys_of(topic).any(|it| *it.group == *group)
-    }
-
-    /// The topics for which a group has saved offsets.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn saved_topics(&self, group: &str) -> BTreeSet<TopicId> {
-        if self.saved.entries.is_empty() {
-            return BTreeSet::new();
-        }
-        let first = SavedKey {
-            group: group.into(),
-            topic: LOWEST_ID,
-            partition: i32::MIN,
-        };
-        let keys = self.saved.entries.range(first..).map(|it| it.0);
-        let own = keys.take_while(|it| *it.group == *group);
-        own.map(|it| it.topic).collect()
-    }
-
-    /// The groups with saved offsets in a topic, and the share groups with a state in it.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn saved_groups(&self, topic: TopicId) -> Vec<SavedGroup> {
-        let mut counts = BTreeMap::<(&str, bool), usize>::new();
-        for key in self.saved.keys_of(topic) {
-            if self.kind(&key.group) != GroupKind::Share {
-                *counts.entry((&key.group, false)).or_default() += 1;
-            }
-        }
-        for group in self.share_groups.iter() {
-            let count = group
-                .latest()
-                .partitions
-                .initialized
-                .of_topic(topic)
-                .count();
-            counts.extend((count > 0).then_some(((&*group.id, true), count)));
-        }
-        let groups = counts
-            .into_iter()
-            .map(|((id, is_share), count)| SavedGroup {
-                id: id.to_owned(),
-                is_share,
-                has_members: self.is_empty(id) == Some(false),
-                partitions: count.saturate(),
-            });
-        groups.collect()
     }
 }

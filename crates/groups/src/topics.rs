@@ -114,7 +114,6 @@ impl Topics {
     }
 
     /// Sets the partition count of a deleted topic that can be undeleted, or `None` if the id is no such topic.
-    #[doc(hidden)]
     pub fn set_kept(&mut self, id: TopicId, partition_count: Option<i32>) {
         match partition_count {
             Some(count) => self.kept.insert(id, count),

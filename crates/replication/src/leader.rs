@@ -25,13 +25,14 @@
 
 mod eligibility;
 mod invariants;
-mod stalls;
+pub(crate) mod stalls;
 
 use std::{collections::BTreeMap, time::Duration};
 
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, RequestToken};
 
 use self::eligibility::Eligibility;
+use self::stalls::Stalls as _;
 use crate::{
     in_sync::{InSync, IsrProposal, IsrRefusal, sorted},
     progress::{FollowerFetch, FollowerProgress},
@@ -535,6 +536,15 @@ impl Leader {
         let refusal = self.in_sync.refused(partition_epoch, code);
         self.advance();
         refusal
+    }
+
+    /// Checks I1.
+    ///
+    /// # Panics
+    /// When it does not hold: a bug of this crate.
+    pub fn check_invariants(&self) {
+        assert!(self.high_watermark <= self.log_end, "I1");
+        assert!(self.synced_end <= self.log_end, "I1");
     }
 
     fn set_time(&mut self, now: Mono) {

@@ -58,7 +58,11 @@ pub use in_sync::{IsrProposal, IsrRefusal};
 pub use leader::{Leader, LeaderStart, LeaderUpdate, Settings};
 pub use progress::{FollowerFetch, FollowerProgress};
 pub use start::StartError;
-pub use throttle::Throttle;
+
+/// The parts that only a broker needs: replication quotas, and the early removal of stalled followers.
+pub mod broker {
+    pub use crate::{leader::stalls::Stalls, throttle::Throttle};
+}
 
 // Re-exports, so that programs need only this crate.
 #[doc(inline)]

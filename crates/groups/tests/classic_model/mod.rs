@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_groups::broker::Hosted as _;
 use ottla_groups::{
     Call, CallDetails, Coordinator, GroupConfig, GroupReply, GroupRequest, KeyValue, Output,
     WriteId,

@@ -1,7 +1,7 @@
 //! The body of the coordinator's fuzz target.
 
 use ottla_groups::{
-    Coordinator, GroupConfig, Offset, messages::OffsetCommitRequest, starts_forced_reset,
+    Coordinator, GroupConfig, Offset, broker::starts_forced_reset, messages::OffsetCommitRequest,
 };
 use ottla_types::extensions::tags;
 

@@ -5,6 +5,7 @@ use std::{
     sync::Arc,
 };
 
+use ottla_groups::broker::Hosted as _;
 use ottla_groups::{
     Call, Coordinator, GroupConfig, GroupReply, GroupRequest, KeyValue, Output, RegexJob, Topic,
     WriteId,

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use ottla_groups::broker::{DeletedTopics as _, Hosted as _};
 use ottla_groups::{
     Call, CallDetails, Coordinator, ErrorCode, GroupConfig, GroupReply, GroupRequest, KeyValue,
-    Now, Offset, Output, ProducerId, RequestToken, TopicState,
+    Now, Offset, Output, ProducerId, RequestToken,
+    broker::TopicState,
     messages::{
         JoinGroupRequest, OffsetCommitRequest, OffsetCommitResponse, SyncGroupRequest,
         TxnOffsetCommitRequest,

@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use ottla_groups::broker::Hosted as _;
 use ottla_groups::{
     Call, CallDetails, Coordinator, ErrorCode, GroupConfig, GroupReply, GroupRequest, Now, Offset,
     Output, ProducerId, RequestToken, Topic, TopicId, Topics, Uuid,

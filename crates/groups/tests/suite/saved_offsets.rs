@@ -1,8 +1,10 @@
 //! Offsets survive the deletion of their topic, with transactions, failed appends and moves of the coordinator.
 
+use ottla_groups::broker::DeletedTopics as _;
 use ottla_groups::{
     Call, Coordinator, ErrorCode, GroupConfig, GroupReply, GroupRequest, KeyValue, Now, Offset,
-    Output, ProducerId, RequestToken, TopicId, TopicState, Uuid, is_saved_offset,
+    Output, ProducerId, RequestToken, TopicId, Uuid,
+    broker::{TopicState, is_saved_offset},
     messages::{
         DeleteGroupsRequest, TxnOffsetCommitRequest,
         offset_fetch_request::OffsetFetchRequestGroup,

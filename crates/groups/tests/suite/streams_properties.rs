@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_groups::{GroupConfig, GroupReply, GroupRequest, OwnSettings};
+use ottla_groups::broker::Hosted as _;
+use ottla_groups::{GroupConfig, GroupReply, GroupRequest, broker::OwnSettings};
 use ottla_protocol::messages::{
     StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
     streams_group_describe_response::DescribedGroup,

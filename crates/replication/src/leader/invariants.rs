@@ -5,15 +5,6 @@ use ottla_types::Offset;
 use super::Leader;
 
 impl Leader {
-    /// Checks I1.
-    ///
-    /// # Panics
-    /// When it does not hold: a bug of this crate.
-    pub fn check_invariants(&self) {
-        assert!(self.high_watermark <= self.log_end, "I1");
-        assert!(self.synced_end <= self.log_end, "I1");
-    }
-
     /// Precedes each move of the high watermark.
     pub(super) fn assert_committed(&self, offset: Offset) {
         assert!(offset >= self.high_watermark, "I2");

@@ -74,7 +74,7 @@ pub use moves::{Move, MoveFault, MoveStep};
 pub(crate) use observer::PartitionObserver;
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
-use ottla_replication::Throttle;
+use ottla_replication::broker::Throttle;
 use ottla_types::{Mono, Now, Saturate, Uuid};
 pub(crate) use output::Task;
 pub use output::{CoordinatorTask, Output};

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use ottla_groups::broker::Hosted as _;
 use ottla_groups::{GroupRequest, MigrationPolicy, Topic};
 use ottla_protocol::messages::{
     ConsumerGroupCurrentMemberAssignmentKey, ConsumerGroupCurrentMemberAssignmentValue,

@@ -12,6 +12,7 @@ mod streams;
 
 use std::collections::BTreeMap;
 
+use ottla_groups::broker::Hosted as _;
 use ottla_groups::{
     Call, Coordinator, GroupConfig, GroupRequest, KeyValue, Output, RegexJob, ShareStateCall,
     Topics, WriteId,

@@ -7,7 +7,7 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use ottla_groups::{GroupReply, GroupRequest, starts_forced_reset};
+use ottla_groups::{GroupReply, GroupRequest, broker::starts_forced_reset};
 use ottla_metadata::{Image, state::ConfigKind};
 use ottla_protocol::messages::{
     OffsetCommitRequest, OffsetCommitResponse,

@@ -5,7 +5,7 @@
 //!
 //! KIPs: 1071.
 
-use ottla_groups::{GroupReply, GroupRequest, find_invalid_topics};
+use ottla_groups::{GroupReply, GroupRequest, broker::find_invalid_topics};
 use ottla_protocol::messages::{
     StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, StreamsGroupHeartbeatRequest,
     StreamsGroupHeartbeatResponse, StreamsGroupTopologyDescriptionUpdateRequest,

@@ -12,10 +12,11 @@ use std::{
     sync::Arc,
 };
 
+use ottla_groups::broker::{DeletedTopics as _, Hosted as _};
 use ottla_groups::{
-    Call, Coordinator, GroupCounts, GroupReply, GroupRequest, Output, OwnSettings, RegexJob,
-    RegexMatches, ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult, TopicFilter,
-    Topics, Transaction, WriteId,
+    Call, Coordinator, GroupCounts, GroupReply, GroupRequest, Output, RegexJob, RegexMatches,
+    ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult, TopicFilter, Topics,
+    Transaction, WriteId, broker::OwnSettings,
 };
 use ottla_metadata::commands::CreateTopics;
 use ottla_protocol::{
@@ -314,7 +315,7 @@ impl Machine for Groups {
 
     fn is_unknown_type(key: &[u8]) -> bool {
         matches!(GroupKey::decode(key), Err(RecordError::UnknownType(_)))
-            && !ottla_groups::is_saved_offset(key)
+            && !ottla_groups::broker::is_saved_offset(key)
     }
 
     fn is_read(call: &GroupCall) -> bool {

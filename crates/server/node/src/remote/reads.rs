@@ -14,7 +14,7 @@ use std::{
 
 use bytes::Bytes;
 use ottla_config::{RemoteQuota, TieringConfig};
-use ottla_replication::Throttle;
+use ottla_replication::broker::Throttle;
 use ottla_tiering::{StoreErrorKind, StoreOutcome, StoreReply, StoreRequest};
 use ottla_types::{LeaderEpoch, Mono, Offset, RequestToken, Saturate};
 

@@ -5,7 +5,8 @@
 
 use std::{cell::LazyCell, collections::BTreeMap, sync::Arc, time::Duration};
 
-use ottla_groups::{GroupRequest, TopicState};
+use ottla_groups::broker::DeletedTopics as _;
+use ottla_groups::{GroupRequest, broker::TopicState};
 use ottla_metadata::{
     Image,
     deleted::{self, Note, State},

@@ -13,8 +13,8 @@ use arc_swap::ArcSwap;
 use ottla_config::{BrokerConfig, ConfigMap, describe_group};
 use ottla_groups::{
     Assignor, ConsumerGroupConfig, ConsumerGroupSettings, GroupConfig, MigrationPolicy,
-    OwnSettings, ShareGroupConfig, ShareGroupSettings, StreamsGroupConfig, StreamsGroupSettings,
-    Topic, Topics,
+    ShareGroupConfig, ShareGroupSettings, StreamsGroupConfig, StreamsGroupSettings, Topic, Topics,
+    broker::OwnSettings,
 };
 use ottla_metadata::{
     Image, deleted,

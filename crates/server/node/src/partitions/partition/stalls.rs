@@ -4,6 +4,7 @@
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
 use ottla_replication::IsrProposal;
+use ottla_replication::broker::Stalls as _;
 use ottla_types::{BrokerId, LeaderEpoch, Mono, Offset};
 
 use super::Partition;

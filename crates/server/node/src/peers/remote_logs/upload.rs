@@ -18,7 +18,7 @@ use std::{
 };
 
 use ottla_config::TieringConfig;
-use ottla_replication::Throttle;
+use ottla_replication::broker::Throttle;
 use ottla_storage::broker::{SegmentReader, SegmentSummary};
 use ottla_tiering::{
     RemoteSegment, SegmentData, SegmentIndexes, SegmentState, StoreError, StoreOutcome,
