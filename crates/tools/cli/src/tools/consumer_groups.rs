@@ -114,7 +114,7 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<(), Failure> {
         Format::parse(parsed.value("output")?)?
             .require_text("--list, --describe or --reset-offsets")?;
         io.out.line(regex::verdict(pattern));
-        if ottla_groups::compile_re2(pattern).is_err() {
+        if ottla_groups::broker::compile_re2(pattern).is_err() {
             io.out.note_failure();
         }
         return Ok(());

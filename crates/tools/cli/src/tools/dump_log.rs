@@ -7,7 +7,7 @@ mod message;
 mod options;
 mod payload;
 mod problems;
-mod set_aside;
+mod segment;
 mod snapshot;
 
 use std::{
@@ -71,9 +71,7 @@ fn dump_all(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
             "timeindex" => index::dump_times(&settings, path, &io.out, &mut problems)?,
             "txnindex" => index::dump_transactions(path, &io.out)?,
             "snapshot" => snapshot::dump(path, io)?,
-            _ if set_aside::is_set_aside(path) => {
-                log::dump(&settings, path, &io.out, &mut problems)?
-            }
+            _ if is_set_aside(path) => log::dump(&settings, path, &io.out, &mut problems)?,
             _ => {
                 io.err.line(format_args!("Ignoring unknown file {name}"));
                 io.err.note_failure();
@@ -108,6 +106,15 @@ fn absolute_path(path: &Path) -> PathBuf {
 /// Reads a file; an error message names it as `shown`.
 fn read(path: &Path, shown: &Path) -> Result<Vec<u8>, Exception> {
     fs::read(path).map_err(|error| Exception::of_file(&shown.to_string_lossy(), &error))
+}
+
+/// Whether the name has the form `<offset>.log[.POSITION][.N].truncated`, or `.diverged` or `.quarantined`.
+fn is_set_aside(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    matches!(
+        Vec::from_iter(name.split('.'))[..],
+        [_, "log", .., "truncated" | "diverged" | "quarantined"]
+    )
 }
 
 /// The offset in front of the first period of a file's name.

@@ -1,6 +1,6 @@
 //! `--validate-regex`, with the parser that the group coordinator uses for subscriptions.
 
-use ottla_groups::compile_re2;
+use ottla_groups::broker::compile_re2;
 
 const BAD_ESCAPE: &str = "invalid escape sequence";
 

@@ -5,7 +5,12 @@ use std::path::{Path, PathBuf};
 use ottla_records::Decompressor;
 use ottla_types::Saturate;
 
-use super::{Settings, absolute_path, base_offset, log::Walk, print, problems::Problems, read};
+use super::{
+    Settings, absolute_path, base_offset, print,
+    problems::Problems,
+    read,
+    segment::{Framed, Segment},
+};
 use crate::{io::Sink, java::exception::Exception};
 
 const OFFSET_ENTRY: usize = 8;
@@ -33,7 +38,7 @@ pub(super) fn dump_offsets(
     problems: &mut Problems,
 ) -> Result<(), Exception> {
     let base = base_offset(path)?;
-    let (log_path, log) = read_log(path, base)?;
+    let mut log = Segment::open(&sibling(path, base, "log"), u64::MAX)?;
     let bytes = read_index(path)?;
     let entries = offset_entries(&bytes, base);
     if entries.is_empty() {
@@ -51,8 +56,10 @@ pub(super) fn dump_offsets(
         if entry.offset == base && index > 0 {
             break;
         }
-        let slice = slice(&log_path, &log, entry.position, limit)?;
-        let Some(batch) = Walk::new(slice, 0).next(&log_path)? else {
+        let from = position_in(&log, entry.position)?;
+        let Some(Framed { batch, .. }) =
+            log.batch_in(from..from.saturating_add(limit.saturate()))?
+        else {
             return Err(Exception::bare("java.util.NoSuchElementException"));
         };
         let found = batch.header().last_offset().0;
@@ -77,7 +84,7 @@ pub(super) fn dump_times(
     problems: &mut Problems,
 ) -> Result<(), Exception> {
     let base = base_offset(path)?;
-    let (log_path, log) = read_log(path, base)?;
+    let mut log = Segment::open(&sibling(path, base, "log"), u64::MAX)?;
     let offsets = read_index(&sibling(path, base, "index"))?;
     let offsets = offset_entries(&offsets, base);
     let bytes = read_index(path)?;
@@ -93,10 +100,9 @@ pub(super) fn dump_times(
             break;
         }
         let from = lookup(&offsets, base, entry.offset);
-        let checked = Checked {
+        let mut checked = Checked {
             path,
-            log_path: &log_path,
-            log: &log,
+            log: &mut log,
         };
         checked.entry(*entry, previous, from, problems)?;
         if !settings.verify_only {
@@ -112,27 +118,25 @@ pub(super) fn dump_times(
 
 struct Checked<'a> {
     path: &'a Path,
-    log_path: &'a Path,
-    log: &'a [u8],
+    log: &'a mut Segment,
 }
 
 impl Checked<'_> {
     fn entry(
-        &self,
+        &mut self,
         entry: TimeEntry,
         previous: i64,
         from: usize,
         problems: &mut Problems,
     ) -> Result<(), Exception> {
         let file = absolute_path(self.path);
-        let mut walk = Walk::new(slice(self.log_path, self.log, from, usize::MAX)?, 0);
-        let batch = loop {
-            match walk.next(self.log_path)? {
-                Some(batch) if batch.header().last_offset().0 < entry.offset => {}
-                other => break other,
-            }
-        };
-        let Some(batch) = batch else {
+        let mut position = position_in(self.log, from)?;
+        while let Some(Framed { batch, .. }) = self.log.batch_in(position..u64::MAX)?
+            && batch.header().last_offset().0 < entry.offset
+        {
+            position = position.saturating_add(batch.bytes().len().saturate());
+        }
+        let Some(Framed { batch, .. }) = self.log.batch_in(position..u64::MAX)? else {
             let pairs = problems.not_found.entry(file).or_default();
             pairs.push((entry.offset, -1));
             return Ok(());
@@ -190,12 +194,6 @@ fn sibling(path: &Path, base: i64, suffix: &str) -> PathBuf {
     absolute_path(path).with_file_name(format!("{base:020}.{suffix}"))
 }
 
-fn read_log(path: &Path, base: i64) -> Result<(PathBuf, Vec<u8>), Exception> {
-    let log = sibling(path, base, "log");
-    let bytes = read(&log, &log)?;
-    Ok((log, bytes))
-}
-
 fn read_index(path: &Path) -> Result<Vec<u8>, Exception> {
     read(path, path).map_err(|exception| {
         if exception.class.ends_with("NoSuchFileException") {
@@ -209,15 +207,15 @@ fn read_index(path: &Path) -> Result<Vec<u8>, Exception> {
     })
 }
 
-/// The bytes of the log from a position on that its index names.
-fn slice<'a>(path: &Path, log: &'a [u8], from: usize, limit: usize) -> Result<&'a [u8], Exception> {
-    let Some(rest) = log.get(from..) else {
-        let (size, path) = (log.len(), path.display());
-        return Err(Exception::illegal_argument(format!(
+/// Checks a position that the index names.
+fn position_in(log: &Segment, from: usize) -> Result<u64, Exception> {
+    let size = log.len;
+    Some(from.saturate()).filter(|it| *it <= size).ok_or_else(|| {
+        let path = log.path.display();
+        Exception::illegal_argument(format!(
             "Slice from position {from} exceeds end position of FileRecords(size={size}, file={path}, start=0, end=2147483647)"
-        )));
-    };
-    Ok(rest.get(..limit).unwrap_or(rest))
+        ))
+    })
 }
 
 fn int32(bytes: &[u8], at: usize) -> i32 {

@@ -1,30 +1,25 @@
 //! Prints the batches and records of segments, of their set-aside parts, and of metadata snapshots.
 
-use std::{collections::BTreeMap, fmt, path::Path};
+use std::{fmt, path::Path};
 
 use ottla_protocol::json::to_text;
 use ottla_records::{
     AnyBatch, BatchError, BatchView, Decompressor, RecordFault, RecordView, TimestampType,
     control::{ControlType, EndTxnMarker},
 };
+use ottla_storage::broker::FilePart;
+use ottla_types::Saturate;
 
 use super::{
-    Settings, absolute_path, base_offset,
+    Settings, absolute_path, base_offset, is_set_aside,
     message::{ToJson, json_of},
     payload::Decoder,
     print,
     problems::Problems,
-    read, set_aside, unfinished,
+    segment::{Framed, Segment},
+    unfinished,
 };
 use crate::{io::Sink, java::exception::Exception};
-
-/// Offset and size in front of every batch, and the byte that tells its format.
-const LOG_OVERHEAD: usize = 12;
-const UP_TO_MAGIC: usize = 17;
-/// The newest format of batches.
-const NEWEST: i8 = 2;
-/// Size of the smallest record, of format 0.
-const SMALLEST: i32 = 14;
 
 const BOOTSTRAP: &str = "bootstrap.checkpoint";
 
@@ -37,7 +32,7 @@ pub(super) fn dump(
     let max_bytes = settings.max_bytes()?;
     let decoder = settings.decoder()?;
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let is_set_aside = set_aside::is_set_aside(path);
+    let is_set_aside = is_set_aside(path);
     if name.ends_with(".log") || is_set_aside {
         let start = base_offset(path)?;
         print(out, format_args!("Log starting offset: {start}"));
@@ -49,71 +44,42 @@ pub(super) fn dump(
             format_args!("Snapshot end offset: {offset}, epoch: {epoch}"),
         );
     }
-    let mut file = read(path, path)?;
-    let limit = usize::try_from(max_bytes).map_err(|_| {
-        let size = file.len();
+    let mut file = Segment::open(path, max_bytes.saturate())?;
+    let limit = u64::try_from(max_bytes).map_err(|_| {
+        let size = file.len;
         let path = path.display();
         Exception::illegal_argument(format!(
             "Invalid size: {max_bytes} in read from FileRecords(size={size}, file={path}, start=0, end=2147483647)"
         ))
     })?;
-    let later = match is_set_aside {
-        // After a damaged size, this would change a byte inside an intact batch.
-        true => BTreeMap::new(),
-        false => read_as_newest(&mut file),
-    };
-    let bytes = file.get(..limit).unwrap_or(&file);
     let mut dump = Dump {
         settings,
         decoder,
         out,
         decompressor: Decompressor::new(),
-        later,
         last: -1,
         gaps: Vec::new(),
     };
     let result = match is_set_aside {
-        true => dump.intact_batches(bytes, base_offset(path)?),
-        false => dump.batches(bytes, path),
+        true => dump.intact_batches(&mut file),
+        false => dump.batches(&mut file, limit),
     };
     if !dump.gaps.is_empty() {
         problems.gaps.insert(absolute_path(path), dump.gaps);
     }
     let valid = result?;
-    let trailing = bytes.len() - valid;
+    file.check()?;
+    let trailing = file.len.min(limit) - valid;
     if trailing > 0 && max_bytes == i64::from(i32::MAX) {
+        // Apache Kafka's tool calls up to 17 bytes invalid, and fails at more zeros, which are usually preallocated space.
+        let is_blank = trailing > 17 && file.batches.is_blank_from(valid);
+        let kind = if is_blank { "zero" } else { "invalid" };
         print(
             out,
-            format_args!("Found {trailing} invalid bytes at the end of {name}"),
+            format_args!("Found {trailing} {kind} bytes at the end of {name}"),
         );
     }
     Ok(())
-}
-
-/// Changes the format of batches with an unknown, later format to the newest one, since Apache Kafka's tool
-/// reads them so. Returns their positions and formats.
-fn read_as_newest(bytes: &mut [u8]) -> BTreeMap<usize, i8> {
-    let mut later = BTreeMap::new();
-    let mut at = 0;
-    while let Some(batch) = bytes.get_mut(at..).filter(|rest| rest.len() > UP_TO_MAGIC) {
-        let size = batch
-            .get(8..LOG_OVERHEAD)
-            .and_then(|size| size.first_chunk());
-        let size = size.map_or(0, |size| i32::from_be_bytes(*size));
-        let Some(byte) = batch.get_mut(UP_TO_MAGIC - 1) else {
-            break;
-        };
-        let magic = i8::from_be_bytes([*byte]);
-        if magic > NEWEST {
-            later.insert(at, magic);
-            *byte = NEWEST.cast_unsigned();
-        }
-        match usize::try_from(size) {
-            Ok(size) if size > 0 => at = at.saturating_add(LOG_OVERHEAD).saturating_add(size),
-            _ => break,
-        }
-    }
-    later
 }
 
 /// `<offset>-<epoch>.checkpoint`.
@@ -122,63 +88,11 @@ fn snapshot_id(name: &str) -> Option<(i64, i32)> {
     Some((offset.parse().ok()?, epoch.parse().ok()?))
 }
 
-/// Iterates over the complete batches of a file, each with its position. An impossible batch size is an
-/// error.
-pub(super) struct Walk<'a> {
-    bytes: &'a [u8],
-    at: usize,
-}
-
-impl<'a> Walk<'a> {
-    pub(super) const fn new(bytes: &'a [u8], at: usize) -> Self {
-        Self { bytes, at }
-    }
-
-    /// Position of the next batch.
-    pub(super) const fn position(&self) -> usize {
-        self.at
-    }
-
-    pub(super) fn next(&mut self, path: &Path) -> Result<Option<AnyBatch<'a>>, Exception> {
-        let rest = self.bytes.get(self.at..).unwrap_or_default();
-        if rest.len() <= UP_TO_MAGIC {
-            return Ok(None);
-        }
-        let size = rest
-            .get(8..LOG_OVERHEAD)
-            .and_then(|size| size.first_chunk())
-            .map_or(0, |size| i32::from_be_bytes(*size));
-        if size < SMALLEST {
-            return Err(Exception::new(
-                "org.apache.kafka.common.errors.CorruptRecordException",
-                format!(
-                    "Found record size {size} smaller than minimum record overhead ({SMALLEST}) in file {}.",
-                    path.display()
-                ),
-            ));
-        }
-        let size = usize::try_from(size).unwrap_or_default();
-        if rest.len() < LOG_OVERHEAD + size {
-            return Ok(None);
-        }
-        let (batch, _) = AnyBatch::parse(rest).map_err(|error| {
-            Exception::new(
-                "org.apache.kafka.common.errors.CorruptRecordException",
-                error.to_string(),
-            )
-        })?;
-        self.at += LOG_OVERHEAD + size;
-        Ok(Some(batch))
-    }
-}
-
 struct Dump<'a> {
     settings: &'a Settings<'a>,
     decoder: Option<Decoder>,
     out: &'a Sink,
     decompressor: Decompressor,
-    /// Positions and formats of batches with an unknown, later format.
-    later: BTreeMap<usize, i8>,
     /// Offset of the previous record; -1 at first, so that a file which does not begin at offset 0 begins
     /// with a gap.
     last: i64,
@@ -187,21 +101,22 @@ struct Dump<'a> {
 
 impl Dump<'_> {
     /// Prints all batches; the result is where they end.
-    fn batches(&mut self, bytes: &[u8], path: &Path) -> Result<usize, Exception> {
-        let mut walk = Walk::new(bytes, 0);
-        loop {
-            let position = walk.position();
-            let Some(batch) = walk.next(path)? else {
-                return Ok(position);
-            };
-            self.batch(&batch, position)?;
+    fn batches(&mut self, file: &mut Segment, limit: u64) -> Result<u64, Exception> {
+        let mut position = 0;
+        while let Some(Framed { batch, later_magic }) = file.batch_in(position..limit)? {
+            self.batch(&batch, position, later_magic)?;
+            position = position.saturating_add(batch.bytes().len().saturate());
         }
+        Ok(position)
     }
 
     /// Prints the intact batches of a set-aside file, and the damage between them; the result is where they end.
-    fn intact_batches(&mut self, bytes: &[u8], segment_base: i64) -> Result<usize, Exception> {
+    fn intact_batches(&mut self, file: &mut Segment) -> Result<u64, Exception> {
         let mut end = 0;
-        while let Some((position, batch)) = set_aside::next_intact(bytes, end, segment_base) {
+        while let Some(part) = file.batches.next_part() {
+            let FilePart::Batch { position, batch } = part else {
+                continue;
+            };
             if position > end {
                 let count = position - end;
                 print(
@@ -209,19 +124,24 @@ impl Dump<'_> {
                     format_args!("Found {count} invalid bytes at position {end}"),
                 );
             }
-            self.batch(&batch, position)?;
-            end = position + batch.bytes().len();
+            self.batch(&batch, position, None)?;
+            end = position.saturating_add(batch.bytes().len().saturate());
         }
         // The file may begin at any offset.
         self.gaps.retain(|(previous, _)| *previous != -1);
         Ok(end)
     }
 
-    fn batch(&mut self, batch: &AnyBatch<'_>, position: usize) -> Result<(), Exception> {
+    fn batch(
+        &mut self,
+        batch: &AnyBatch<'_>,
+        position: u64,
+        magic: Option<i8>,
+    ) -> Result<(), Exception> {
         let line = BatchLine {
             batch,
             position,
-            magic: self.later.get(&position).copied(),
+            magic,
         };
         print(self.out, format_args!("{line}"));
         if self.settings.deep {
@@ -412,7 +332,7 @@ const fn timestamp_name(kind: Option<TimestampType>) -> &'static str {
 /// One batch on one line.
 struct BatchLine<'a> {
     batch: &'a AnyBatch<'a>,
-    position: usize,
+    position: u64,
     /// The format of the batch, if it is an unknown, later one.
     magic: Option<i8>,
 }
