@@ -178,7 +178,7 @@ for scenario in $scenarios; do
     kill | failover | exactly-once | backup-drills) when=always ;;
     upgrade) when=always,release ;;
     upgrade-* | *-upgrade) when=rotating,release ;;
-    rust-client | client-parity | certificates | settings | avro-compatibility) needs+=" build-examples" ;;
+    rust-client | reader | client-parity | certificates | settings | avro-compatibility) needs+=" build-examples" ;;
   esac
   step "interop-$scenario" 30 interop "$scenario"
 done
