@@ -71,3 +71,8 @@ pub use legacy::{LegacyBatch, LegacyHeader, LegacyRecords, rebuild_legacy};
 pub use ottla_types::{ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId, WallMs};
 pub use record::{Header, Headers, RecordView, Records};
 pub use stamp::{recompute_crc, set_max_timestamp, stamp};
+
+/// Runs the program in the README as a doctest.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

@@ -152,7 +152,9 @@ impl CleanError {
             Self::Interrupted | Self::Storage(StorageError::Closed) => true,
             Self::Storage(StorageError::Io(fault)) => fault.is_shortage(),
             Self::NotCompacted
-            | Self::Storage(StorageError::Latched(_) | StorageError::Corrupt { .. }) => false,
+            | Self::Storage(
+                StorageError::Latched(_) | StorageError::InUse(_) | StorageError::Corrupt { .. },
+            ) => false,
         }
     }
 }

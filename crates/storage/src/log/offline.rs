@@ -41,7 +41,7 @@ use crate::{
 };
 
 /// The facts about a log that are stored outside its directory.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Stored {
     pub(crate) log_start: Offset,
     pub(crate) recovery_point: Offset,

@@ -117,7 +117,7 @@ impl DirectoryReader {
     /// [`ReaderError::NotFound`] if there is none.
     pub fn partitions(&self, topic: &str) -> Result<Vec<i32>, ReaderError> {
         let all = TopicPartition::new(topic, 0)..=TopicPartition::new(topic, i32::MAX);
-        let found = Vec::from_iter(self.partitions.range(all).map(|it| it.partition));
+        let found = Vec::from_iter(self.partitions.range(all).map(|it| it.partition.0));
         if found.is_empty() {
             let text = format!(
                 "{} has no partition of the topic {}",
@@ -186,7 +186,9 @@ impl DirectoryReader {
             recovery_point: offset(OffsetCheckpoint::RecoveryPoint)?.unwrap_or(Offset(0)),
             high_watermark: high_watermark.unwrap_or(Offset(0)),
             is_in_use: self.is_in_use()?,
-            ..Stored::default()
+            journaled: Vec::new(),
+            apart: None,
+            is_journal_damaged: false,
         };
         if let Some((name, journal)) = name.zip(self.journal()?) {
             journal

@@ -159,7 +159,6 @@ fn after_a_power_cut_in_a_compaction_the_reader_finds_what_the_next_start_does()
     }
     log.close_clean().unwrap();
     fs.sync_all();
-    let mut states = 0;
     let compact = |fs: &MemoryFileSystem| {
         let opened = Log::open(
             Arc::new(fs.clone()),
@@ -169,7 +168,7 @@ fn after_a_power_cut_in_a_compaction_the_reader_finds_what_the_next_start_does()
         );
         let _is_done = opened.is_ok_and(|it| try_clean(&it.0, 0, 0, 100).is_ok());
     };
-    enumerate_crashes(&fs, 8, compact, |fs, point| {
+    let steps = enumerate_crashes(&fs, 4, compact, |fs, point| {
         let read = items(&reader(fs));
         let kept = contents(&open_compacted(fs));
         assert_eq!(
@@ -177,9 +176,8 @@ fn after_a_power_cut_in_a_compaction_the_reader_finds_what_the_next_start_does()
             Vec::from_iter(kept.iter().map(|it| Ok(it.0.unsigned_abs()))),
             "{point:?}"
         );
-        states += 1;
     });
-    assert!(states > 20);
+    assert!(steps > 20);
 }
 
 #[test]
