@@ -129,7 +129,7 @@ pub async fn fetch_once<'a>(
     let mut request = FetchRequest {
         max_bytes,
         isolation_level: isolation.wire(),
-        unknown_tags: ottla_protocol::fetch_errors::request_tags(),
+        unknown_tags: ottla_protocol::broker::fetch_errors::request_tags(),
         ..FetchRequest::default()
     };
     for partition in partitions {

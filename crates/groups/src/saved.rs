@@ -16,7 +16,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_protocol::saved_offsets::SavedGroup;
+use ottla_protocol::broker::saved_offsets::SavedGroup;
 use ottla_types::{Mono, Now, Offset, ProducerId, Saturate, TopicId, Uuid, WallMs};
 use ottla_wire::EncodeError;
 

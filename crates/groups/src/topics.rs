@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::hash::{HashedTopic, group_metadata_hash, topic_hash};
+use ottla_protocol::broker::hash::{HashedTopic, group_metadata_hash, topic_hash};
 use ottla_types::{Offset, Saturate, TopicId, shared_map::SharedMap};
 
 /// A topic, without its replicas.

@@ -20,7 +20,7 @@
 use ottla_wire::{DecodeError, EncodeError, Reader, Writer};
 use serde_json::Value;
 
-use crate::{generated::each_message, messages::*, recode::is_message};
+use crate::{broker::recode::is_message, generated::each_message, messages::*};
 
 mod family;
 pub(crate) mod object;

@@ -164,8 +164,8 @@
 //! # Stored records
 //!
 //! [`metadata`], [`group`], [`transaction`] and [`share`] decode the records of Kafka's internal
-//! topics. With the feature `quorum-state`, the module `quorum_state` reads and writes the file of that name. With the
-//! feature `json`, the module `json` converts messages and records from and to the JSON form that Kafka's tools print.
+//! topics. With the feature `json`, the module `json` converts messages and records from and to the JSON form that
+//! Kafka's tools print.
 //!
 //! # Guarantees
 //!
@@ -180,15 +180,8 @@
 
 mod any;
 mod api_key;
-#[doc(hidden)]
-pub mod client_report;
-#[doc(hidden)]
-pub mod deleted_topics;
-#[doc(hidden)]
-pub mod fetch_errors;
+pub mod broker;
 mod frame;
-#[doc(hidden)]
-pub mod share_waits;
 #[allow(
     missing_docs,
     unused_variables,
@@ -202,25 +195,12 @@ pub mod share_waits;
 #[rustfmt::skip]
 mod generated;
 pub mod hash;
-#[doc(hidden)]
-pub mod health_report;
 #[cfg(feature = "json")]
 pub mod json;
 mod persisted;
 mod prelude;
-#[cfg(feature = "quorum-state")]
-pub mod quorum_state;
-mod recode;
 mod records;
-#[doc(hidden)]
-pub mod resignation;
-#[doc(hidden)]
-pub mod saved_offsets;
-#[doc(hidden)]
-pub mod scrub_report;
 mod splitter;
-#[doc(hidden)]
-pub mod use_report;
 
 /// Every message and stored record: a struct for each, and a module for the structs within it.
 pub mod messages {
@@ -240,7 +220,6 @@ pub use ottla_wire::{
     Writer,
 };
 pub use persisted::{RecordError, group, metadata, share, transaction};
-pub use recode::{RecodeError, recode};
 pub use records::Records;
 pub use splitter::{FrameError, FrameSplitter};
 

@@ -1,6 +1,6 @@
 #![no_main]
 
-use ottla_protocol::{
+use ottla_protocol::broker::{
     client_report::ClientReport, health_report::HealthReport, scrub_report::ScrubReport,
     use_report::UseReport,
 };

@@ -6,7 +6,7 @@ use std::fs;
 
 use ottla_client::{
     ClientConfig, ProduceRecord, Producer, ProducerConfig, TransactionConfig,
-    protocol::deleted_topics::{Action, Question, Undelete},
+    protocol::broker::deleted_topics::{Action, Question, Undelete},
 };
 use ottla_operations::deleted::{Options, Plan};
 use ottla_test_wait::{block_on, until};

@@ -9,7 +9,10 @@ use crate::{
 };
 
 /// The edits that the changelog asks of a program of the last release, as pairs of the old and the new text.
-const UPGRADE_STEPS: &[(&str, &str)] = &[("v4_4::", "")];
+const UPGRADE_STEPS: &[(&str, &str)] = &[
+    ("v4_4::", ""),
+    ("quorum_state, recode,", "broker::{quorum_state, recode},"),
+];
 
 /// The page of the manual that has Rust programs. The READMEs of the supported crates have the others.
 const GUIDE: &str = "docs/guide/embedding.md";

@@ -1,7 +1,7 @@
 //! The scan for damaged records, and their repair.
 
 use ottla_metrics::{Scrape, catalog::scrub};
-use ottla_protocol::scrub_report::{DamagedRange, ScrubReport};
+use ottla_protocol::broker::scrub_report::{DamagedRange, ScrubReport};
 
 /// The most lost ranges with series of their own. A failing disk can have thousands.
 const MAX_LOST_RANGES: usize = 100;

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, error::Error, io, sync::Arc, time::Duration};
 
 use ottla_node::health::{Problem, Severity};
 use ottla_protocol::{
-    health_report::HealthReport,
+    broker::health_report::HealthReport,
     messages::{ApiVersionsRequest, ApiVersionsResponse},
 };
 use ottla_types::BrokerId;

@@ -1,13 +1,15 @@
 //! The requests about deleted topics, which only Ottla answers. Other brokers cause UNSUPPORTED_VERSION.
 
 use ottla_protocol::{
-    deleted_topics::{Action, Change, KeptTopic, Message, Outcome, Question, Report},
+    broker::{
+        deleted_topics::{Action, Change, KeptTopic, Message, Outcome, Question, Report},
+        saved_offsets::{GroupsQuestion, GroupsReport},
+    },
     messages::{
         DeleteTopicsRequest, DeleteTopicsResponse, DescribeLogDirsRequest, DescribeLogDirsResponse,
         ListGroupsRequest, ListGroupsResponse, MetadataRequest, MetadataResponse,
         metadata_request::MetadataRequestTopic,
     },
-    saved_offsets::{GroupsQuestion, GroupsReport},
 };
 use ottla_types::{ErrorCode, TopicId};
 use ottla_wire::UnknownTags;

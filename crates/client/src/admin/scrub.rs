@@ -11,8 +11,10 @@
 //! # }
 //! ```
 
+pub use ottla_protocol::broker::scrub_report::{
+    DamagedRange, ScrubCounts, ScrubReport, SetAsideRecords,
+};
 use ottla_protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
-pub use ottla_protocol::scrub_report::{DamagedRange, ScrubCounts, ScrubReport, SetAsideRecords};
 use ottla_types::ErrorCode;
 
 use crate::{Admin, ClientError, Reply};

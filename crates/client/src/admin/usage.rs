@@ -1,12 +1,14 @@
 //! The requests about clients and the last use of topics, which only Ottla answers. Other brokers cause UNSUPPORTED_VERSION.
 
 use ottla_protocol::{
-    client_report::{ClientReport, Connection, ReportError},
+    broker::{
+        client_report::{ClientReport, Connection, ReportError},
+        use_report::UseReport,
+    },
     messages::{
         DescribeLogDirsRequest, DescribeLogDirsResponse,
         describe_log_dirs_request::DescribableLogDirTopic,
     },
-    use_report::UseReport,
 };
 use ottla_types::ErrorCode;
 

@@ -285,7 +285,7 @@ fn empty_request(config: &ConsumerConfig) -> FetchRequest<'_> {
         session_id: 0,
         session_epoch: -1,
         rack_id: config.rack.as_str().into(),
-        unknown_tags: ottla_protocol::fetch_errors::request_tags(),
+        unknown_tags: ottla_protocol::broker::fetch_errors::request_tags(),
         ..FetchRequest::default()
     }
 }

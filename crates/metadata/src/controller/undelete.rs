@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_protocol::{
-    deleted_topics::{Action, Change, KeptCopy, Outcome, PartitionPlan, Undelete},
+    broker::deleted_topics::{Action, Change, KeptCopy, Outcome, PartitionPlan, Undelete},
     metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord, TopicRecord},
 };
 use ottla_types::{

@@ -8,7 +8,7 @@ use ottla_metadata::{
     deleted,
     deleted_remains::lost_offset_topics,
 };
-use ottla_protocol::deleted_topics::{Action, Change, Undelete};
+use ottla_protocol::broker::deleted_topics::{Action, Change, Undelete};
 use ottla_types::{ErrorCode, PartitionIndex, TopicId, Uuid, WallMs, system_topics::OFFSETS_TOPIC};
 
 use crate::support::{World, registration, through_snapshot};

@@ -2,11 +2,11 @@
 
 use ottla_protocol::{
     Writer,
+    broker::{quorum_state, recode},
     group::GroupKey,
     json::{Json as _, from_json, to_json},
     messages::ControlRecordTypeSchema,
     metadata::MetadataRecord,
-    quorum_state, recode,
     share::ShareKey,
     transaction::TransactionKey,
 };

@@ -2,13 +2,16 @@
 
 use ottla_protocol::{
     AnyRequest, AnyResponse, ApiKey, Bytes, Frame, FrameSplitter, UnknownTags,
-    deleted_topics::{Change, Message, Outcome, Question, Report},
+    broker::{
+        deleted_topics::{Change, Message, Outcome, Question, Report},
+        quorum_state, recode,
+        saved_offsets::{GroupsQuestion, GroupsReport},
+        share_waits::ShareWaits,
+    },
     group::GroupKey,
     metadata::MetadataRecord,
-    parse_request, quorum_state, recode,
-    saved_offsets::{GroupsQuestion, GroupsReport},
+    parse_request,
     share::ShareKey,
-    share_waits::ShareWaits,
     transaction::TransactionKey,
 };
 

@@ -4,7 +4,7 @@
 use std::io::Read as _;
 
 use flate2::read::GzDecoder;
-use ottla_protocol::{RecodeError, recode};
+use ottla_protocol::broker::{RecodeError, recode};
 use serde_json::Value;
 
 use crate::vectors;

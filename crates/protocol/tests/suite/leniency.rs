@@ -4,7 +4,12 @@ use std::io::Read as _;
 
 use flate2::read::GzDecoder;
 use ottla_protocol::{
-    RecordError, group::GroupKey, hash, metadata::MetadataRecord, share::ShareKey,
+    RecordError,
+    broker::hash::{HashedTopic, group_metadata_hash, topic_hash},
+    group::GroupKey,
+    hash,
+    metadata::MetadataRecord,
+    share::ShareKey,
     transaction::TransactionKey,
 };
 use serde_json::Value;
@@ -128,7 +133,7 @@ fn metadata_hashes_are_those_of_apache_kafka() {
                 .collect();
             let name = topic["name"].as_str().unwrap();
             let id = topic["id"].as_str().unwrap().parse().unwrap();
-            let hash = hash::topic_hash(&hash::HashedTopic {
+            let hash = topic_hash(&HashedTopic {
                 id,
                 name,
                 racks: &racks,
@@ -136,7 +141,7 @@ fn metadata_hashes_are_those_of_apache_kafka() {
             assert_eq!(Some(hash), topic["hash"].as_i64(), "{topic}");
             hashes.insert(0, (name, hash));
         }
-        let hash = hash::group_metadata_hash(&hashes);
+        let hash = group_metadata_hash(&hashes);
         assert_eq!(Some(hash), line["groupHash"].as_i64(), "{line}");
     }
     assert_eq!(text.lines().count(), 100);

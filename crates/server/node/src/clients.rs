@@ -16,7 +16,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_protocol::client_report::Connection;
+use ottla_protocol::broker::client_report::Connection;
 use ottla_security::Principal;
 use ottla_types::{Mono, Saturate, TopicId};
 use parking_lot::Mutex;

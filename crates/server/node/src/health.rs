@@ -10,8 +10,8 @@ use std::{
     time::Duration,
 };
 
-use ottla_protocol::health_report;
-pub use ottla_protocol::health_report::Severity;
+use ottla_protocol::broker::health_report;
+pub use ottla_protocol::broker::health_report::Severity;
 use ottla_types::Mono;
 use parking_lot::Mutex;
 

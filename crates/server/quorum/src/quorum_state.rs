@@ -4,11 +4,11 @@
 use std::{io, path::Path};
 
 use ottla_protocol::{
+    broker::quorum_state,
     messages::{
         LeaderChangeMessage, QuorumStateData, VotersRecord, leader_change_message::Voter,
         quorum_state_data,
     },
-    quorum_state,
 };
 use ottla_raft::{ElectionState, ReplicaKey};
 use ottla_records::control::{ControlType, control_batch};

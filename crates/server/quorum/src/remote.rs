@@ -14,7 +14,7 @@ use ottla_metadata::{
     },
     state::{Endpoint, LevelRange},
 };
-use ottla_protocol::resignation::Resignation;
+use ottla_protocol::broker::resignation::Resignation;
 use ottla_protocol::{
     Reader,
     messages::{

@@ -10,7 +10,7 @@ use std::{
     path::Path,
 };
 
-use ottla_protocol::quorum_state::QuorumStateError;
+use ottla_protocol::broker::quorum_state::QuorumStateError;
 use ottla_raft::ElectionState;
 use ottla_records::crc32c;
 use ottla_storage::fs::{Access, FileSystem};

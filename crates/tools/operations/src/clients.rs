@@ -7,7 +7,7 @@ use std::{
 };
 
 use ottla_client::{Admin, ClientError};
-pub use ottla_protocol::client_report::{Connection, Flow};
+pub use ottla_protocol::broker::client_report::{Connection, Flow};
 use ottla_types::text::{Escaped, Quoted};
 
 use crate::brokers::ask_all;
@@ -301,7 +301,7 @@ fn merge(brokers: Vec<(i32, Vec<Connection>)>) -> Vec<Client> {
 
 #[cfg(test)]
 mod tests {
-    use ottla_protocol::client_report::TopicTraffic;
+    use ottla_protocol::broker::client_report::TopicTraffic;
 
     use super::*;
 

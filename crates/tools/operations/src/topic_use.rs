@@ -11,7 +11,7 @@ use ottla_client::{
     Admin, ClientError,
     admin::groups::{GroupFilter, GroupListing, GroupState},
 };
-use ottla_protocol::use_report;
+use ottla_protocol::broker::use_report;
 use ottla_types::{ErrorCode, TopicId};
 
 use crate::brokers::ask_all;

@@ -1,7 +1,7 @@
 //! The requests with which tools list, undelete and purge deleted topics.
 
 use ottla_protocol::{
-    deleted_topics::{
+    broker::deleted_topics::{
         Action, Change, KeptCopy, KeptTopic, Message, Outcome, Question, Report, Undelete,
     },
     messages::{

@@ -2,12 +2,12 @@
 
 use std::fmt;
 
+use ottla_protocol::broker::resignation::Resignation;
 use ottla_protocol::messages::{
     AddRaftVoterRequest, AddRaftVoterResponse, DescribeQuorumRequest, DescribeQuorumResponse,
     RemoveRaftVoterRequest, RemoveRaftVoterResponse, add_raft_voter_request::Listener,
     describe_quorum_request, describe_quorum_response::ReplicaState,
 };
-use ottla_protocol::resignation::Resignation;
 use ottla_types::{ErrorCode, Uuid};
 
 use crate::{Admin, ClientError, Reply, clock, coordinator::millis};

@@ -207,7 +207,7 @@ impl ReplicaVerifier {
                 let request = requests.entry(*broker).or_insert_with(|| FetchRequest {
                     max_wait_ms: millis(self.max_wait),
                     min_bytes: 1,
-                    unknown_tags: ottla_protocol::fetch_errors::request_tags(),
+                    unknown_tags: ottla_protocol::broker::fetch_errors::request_tags(),
                     ..FetchRequest::default()
                 });
                 add_fetch(request, &partition.topic, followed.topic_id, entry);

@@ -8,7 +8,7 @@ mod history;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_protocol::{
-    deleted_topics::{Action, KeptTopic, TAG},
+    broker::deleted_topics::{Action, KeptTopic, TAG},
     hash::coordinator_partition,
 };
 use ottla_types::{ErrorCode, TopicPartition, system_topics::TRANSACTION_TOPIC};

@@ -12,7 +12,7 @@ use ottla_metadata::{
     commands::{DeleteTopics, DeletedTopic, TopicSelector},
     system_topics,
 };
-use ottla_protocol::deleted_topics::{Change, Message};
+use ottla_protocol::broker::deleted_topics::{Change, Message};
 use ottla_protocol::messages::{
     DeleteTopicsRequest, DeleteTopicsResponse, delete_topics_request::DeleteTopicState,
     delete_topics_response::DeletableTopicResult,

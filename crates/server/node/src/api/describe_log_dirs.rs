@@ -21,15 +21,17 @@ use std::{
 use ottla_config::absolute_dir;
 use ottla_protocol::{
     UnknownTags,
-    deleted_topics::{self, Message},
-    health_report::HealthReport,
+    broker::{
+        deleted_topics::{self, Message},
+        health_report::HealthReport,
+        scrub_report::ScrubReport,
+    },
     messages::{
         DescribeLogDirsRequest, DescribeLogDirsResponse,
         describe_log_dirs_response::{
             DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
         },
     },
-    scrub_report::ScrubReport,
 };
 use ottla_tiering::TieringReport;
 use ottla_types::{ErrorCode, Saturate, cluster_mirror::REPORT_TAG};

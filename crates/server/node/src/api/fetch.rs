@@ -21,7 +21,8 @@ mod throttle;
 use std::{borrow::Cow, sync::Arc, time::Duration};
 
 use ottla_protocol::{
-    Records, fetch_errors,
+    Records,
+    broker::fetch_errors,
     messages::{
         FetchRequest, FetchResponse,
         fetch_response::{

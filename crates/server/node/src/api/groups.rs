@@ -111,7 +111,7 @@ pub(crate) fn delete(call: &mut Call<'_>, request: DeleteGroupsRequest<'_>) -> R
 pub(crate) fn list(call: &mut Call<'_>, request: ListGroupsRequest<'_>) -> Reply {
     if let Some(question) = request
         .unknown_tags
-        .get(ottla_protocol::deleted_topics::TAG)
+        .get(ottla_protocol::broker::deleted_topics::TAG)
     {
         return super::saved_offsets::handle(call, question);
     }

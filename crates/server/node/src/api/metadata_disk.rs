@@ -6,7 +6,7 @@
 use std::{io, path::Path};
 
 use ottla_config::{SecurityProtocol, absolute_dir};
-use ottla_protocol::{UnknownTags, health_report::HealthReport};
+use ottla_protocol::{UnknownTags, broker::health_report::HealthReport};
 use ottla_security::Authentication;
 use ottla_storage::broker::{Footprint, Volume};
 use ottla_types::text::Quoted;

@@ -1,9 +1,11 @@
 //! The question about the groups of a deleted topic, which Ottla's tools send in ListGroups.
 
 use ottla_protocol::{
-    deleted_topics::{Message as _, TAG},
+    broker::{
+        deleted_topics::{Message as _, TAG},
+        saved_offsets::{GroupsQuestion, GroupsReport},
+    },
     messages::ListGroupsResponse,
-    saved_offsets::{GroupsQuestion, GroupsReport},
 };
 use ottla_types::{ErrorCode, Saturate};
 

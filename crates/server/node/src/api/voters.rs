@@ -5,11 +5,11 @@
 
 use std::borrow::Cow;
 
+use ottla_protocol::broker::resignation::Resignation;
 use ottla_protocol::messages::{
     AddRaftVoterRequest, AddRaftVoterResponse, RemoveRaftVoterRequest, RemoveRaftVoterResponse,
     UpdateRaftVoterRequest, UpdateRaftVoterResponse,
 };
-use ottla_protocol::resignation::Resignation;
 use ottla_quorum::{MetadataCommand, MetadataReply, VoterChange, VoterChangeKind};
 use ottla_raft::ReplicaKey;
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Uuid};

@@ -49,7 +49,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<WriteTxnMarkersReque
     let mut state = MarkerState {
         is_of_undelete: request
             .unknown_tags
-            .get(ottla_protocol::deleted_topics::TAG)
+            .get(ottla_protocol::broker::deleted_topics::TAG)
             .is_some(),
         ..MarkerState::default()
     };

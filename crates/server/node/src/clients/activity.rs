@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ottla_protocol::client_report::{Connection, Flow, TopicTraffic};
+use ottla_protocol::broker::client_report::{Connection, Flow, TopicTraffic};
 use ottla_types::{Mono, Saturate, TopicId};
 
 use super::{Direction, MAX_ID_BYTES, Names, OWN_TOPICS, SharedTopics, cut, millis};

@@ -21,9 +21,9 @@ use ottla_groups::{
 use ottla_metadata::commands::CreateTopics;
 use ottla_protocol::{
     RecordError,
+    broker::saved_offsets::{GroupsQuestion, SavedGroup},
     group::GroupKey,
     messages::create_topics_request::CreatableTopic,
-    saved_offsets::{GroupsQuestion, SavedGroup},
 };
 use ottla_quorum::{ForwardedClient, MetadataCommand, MetadataRequest};
 use ottla_shares::{Request, SharePartitionKey};

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::scrub_report::ScrubReport;
+use ottla_protocol::broker::scrub_report::ScrubReport;
 use ottla_storage::{
     OffsetMap,
     broker::{Cleaned, StorageError},

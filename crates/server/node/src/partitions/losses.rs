@@ -24,7 +24,7 @@ use ottla_metadata::{
     deleted,
     state::ConfigResource,
 };
-use ottla_protocol::scrub_report::OpenLoss;
+use ottla_protocol::broker::scrub_report::OpenLoss;
 use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_storage::broker::directory::inventory::ReplicaId;
 use ottla_types::{

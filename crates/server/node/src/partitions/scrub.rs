@@ -17,7 +17,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_protocol::scrub_report::{DamagedRange, OpenLoss, ScrubReport, SetAsideRecords};
+use ottla_protocol::broker::scrub_report::{DamagedRange, OpenLoss, ScrubReport, SetAsideRecords};
 use ottla_storage::broker::directory::inventory::ReplicaId;
 use ottla_types::{
     Mono, Now, Offset, Saturate, Uuid,

@@ -18,7 +18,7 @@ use ottla_metadata::{
     Image,
     state::{ConfigKind, Topic, TopicChanges},
 };
-use ottla_protocol::use_report;
+use ottla_protocol::broker::use_report;
 use ottla_storage::broker::directory::inventory::topic_use::{StoredUse, TopicUse};
 use ottla_types::{
     BrokerEpoch, BrokerId, Saturate, TopicId, Uuid, WallMs,

@@ -7,9 +7,11 @@ use std::fmt::Display;
 
 use ottla_metadata::{Image, commands::ConfigOperation, state::ConfigKind};
 use ottla_protocol::{
-    deleted_topics::{Action, Change, Message},
+    broker::{
+        deleted_topics::{Action, Change, Message},
+        resignation::Resignation,
+    },
     messages as m,
-    resignation::Resignation,
 };
 use ottla_security::{
     acl::{Acl, AclOperation, PatternType, Permission, ResourceType},

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use ottla_protocol::share_waits::{Blocker, ShareWaits};
+use ottla_protocol::broker::share_waits::{Blocker, ShareWaits};
 use ottla_shares::{QueueWaits, SharePartition, SharePartitionKey};
 use ottla_types::{Mono, Saturate};
 

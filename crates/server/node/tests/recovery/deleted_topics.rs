@@ -8,7 +8,7 @@ use std::{
 
 use ottla_metadata::{Image, deleted};
 use ottla_protocol::{
-    deleted_topics::{Action, TAG},
+    broker::deleted_topics::{Action, TAG},
     messages::{
         WriteTxnMarkersRequest, WriteTxnMarkersResponse,
         write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ottla_protocol::{
-    deleted_topics::{Action, KeptCopy, Undelete},
+    broker::deleted_topics::{Action, KeptCopy, Undelete},
     messages::{
         DeleteTopicsRequest, OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest,
         OffsetFetchResponse,

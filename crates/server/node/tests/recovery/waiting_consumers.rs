@@ -3,8 +3,7 @@
 use std::{io::IoSlice, path::Path, time::Duration};
 
 use ottla_protocol::{
-    fetch_errors,
-    health_report::HealthReport,
+    broker::{fetch_errors, health_report::HealthReport},
     messages::{DescribeLogDirsRequest, DescribeLogDirsResponse, FetchRequest, FetchResponse},
 };
 use ottla_storage::fs::{Access, FileSystem};

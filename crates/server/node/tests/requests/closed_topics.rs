@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_protocol::{
-    deleted_topics::TAG,
+    broker::deleted_topics::TAG,
     messages::{
         ProduceResponse, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
         write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},

@@ -6,12 +6,14 @@ use std::sync::Arc;
 
 use ottla_metadata::{LogCondition, LogReport, ReportLogs};
 use ottla_protocol::{
-    deleted_topics::{
-        Action, Change, KeptCopy, Message, Outcome, PartitionPlan, Question, Undelete,
+    broker::{
+        deleted_topics::{
+            Action, Change, KeptCopy, Message, Outcome, PartitionPlan, Question, Undelete,
+        },
+        fetch_errors,
+        saved_offsets::{GroupsQuestion, GroupsReport, SavedGroup},
     },
-    fetch_errors,
     messages::{DescribeLogDirsRequest, DescribeLogDirsResponse, FetchResponse},
-    saved_offsets::{GroupsQuestion, GroupsReport, SavedGroup},
 };
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{TestNode, batch, config, fetch_request};

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use ottla_metadata::ReplayFault;
-use ottla_protocol::{RecordError, quorum_state::QuorumStateError};
+use ottla_protocol::{RecordError, broker::quorum_state::QuorumStateError};
 use ottla_records::{BatchError, BuildError};
 use ottla_storage::{
     Fault,

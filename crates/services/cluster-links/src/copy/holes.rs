@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
-use ottla_client::{Admin, ConfigResource, protocol::scrub_report::ScrubReport};
+use ottla_client::{Admin, ConfigResource, protocol::broker::scrub_report::ScrubReport};
 use ottla_records::{AnyBatch, BatchView, Decompressor, any_batches, control::EndTxnMarker};
 use ottla_types::loss::Loss;
 use tokio::time::timeout;

@@ -8,11 +8,11 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use ottla_client::{
     Admin, ClientError, TopicPartition, Uuid,
     protocol::{
+        broker::scrub_report::ScrubReport,
         messages::{
             DescribeLogDirsRequest, DescribeLogDirsResponse,
             describe_log_dirs_request::DescribableLogDirTopic,
         },
-        scrub_report::ScrubReport,
     },
     relay::FetchPosition,
 };

@@ -11,7 +11,7 @@ use ottla_client::{
         cluster::Quorum, partitions::LogDir, scrub::ScrubReport, transactions::HangingTransaction,
     },
 };
-use ottla_protocol::health_report::HealthReport;
+use ottla_protocol::broker::health_report::HealthReport;
 use ottla_types::{ErrorCode, TopicPartition, system_topics::TRANSACTION_TOPIC};
 
 use super::{BrokerState, Expiring, PartitionState, probe::Outcome};

@@ -1,7 +1,7 @@
 //! The reports of all brokers on a deleted topic.
 
 use ottla_client::Admin;
-use ottla_protocol::deleted_topics::{KeptTopic, Question};
+use ottla_protocol::broker::deleted_topics::{KeptTopic, Question};
 use ottla_types::TopicId;
 
 use super::Result;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use ottla_client::Admin;
-use ottla_protocol::saved_offsets::{GroupsQuestion, GroupsReport, SavedGroup};
+use ottla_protocol::broker::saved_offsets::{GroupsQuestion, GroupsReport, SavedGroup};
 use ottla_types::{Saturate, TopicId, text::counted};
 
 use super::Result;

@@ -9,7 +9,7 @@ use std::{
 
 use jiff::Timestamp;
 use ottla_client::{Admin, ClientError};
-use ottla_protocol::deleted_topics::{KeptTopic, Question};
+use ottla_protocol::broker::deleted_topics::{KeptTopic, Question};
 use ottla_types::{
     Saturate, TopicId,
     text::{Escaped, Quoted, joined},

@@ -6,7 +6,7 @@ use ottla_client::{
     Admin, ClientError, ErrorCode,
     admin::acls::{Acl, AclFilter, AclOperation, lacks_authorizer, renaming},
 };
-use ottla_protocol::{
+use ottla_protocol::broker::{
     deleted_topics::{Action, PartitionPlan, Undelete},
     saved_offsets::SavedGroup,
 };

@@ -1,7 +1,7 @@
 //! [`DeletionPolicy`]: the effect that a deletion would have in a cluster.
 
 use ottla_client::{Admin, ConfigEntry, ConfigResource, ErrorCode};
-use ottla_protocol::deleted_topics::{Action, Question};
+use ottla_protocol::broker::deleted_topics::{Action, Question};
 use ottla_types::{
     TopicId,
     system_topics::{Protection, SystemTopic},

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use ottla_client::Admin;
-use ottla_protocol::deleted_topics::Action;
+use ottla_protocol::broker::deleted_topics::Action;
 use ottla_types::text::shell_word;
 
 use super::{DeletedTopic, DeletionPolicy, Listing, Result, Selector, brokers, refusal};

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use ottla_client::{Admin, AlterConfig, ClientError, ConfigEntry, ConfigResource};
-use ottla_protocol::deleted_topics::KeptTopic;
+use ottla_protocol::broker::deleted_topics::KeptTopic;
 use ottla_types::{
     TopicId,
     cluster_mirror::{MirrorState, STATE},

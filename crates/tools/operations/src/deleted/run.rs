@@ -7,7 +7,7 @@ use ottla_client::{
         transactions::TransactionOutcome,
     },
 };
-use ottla_protocol::deleted_topics::{Action, KeptTopic};
+use ottla_protocol::broker::deleted_topics::{Action, KeptTopic};
 use ottla_types::{
     PartitionIndex,
     text::{Escaped, Quoted, joined},

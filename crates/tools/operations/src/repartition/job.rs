@@ -3,7 +3,7 @@
 //! The journal is created first and erased last, so it exists while anything else of a repartition does.
 
 use ottla_client::{NewTopic, relay::Context as _};
-use ottla_protocol::deleted_topics::Action;
+use ottla_protocol::broker::deleted_topics::Action;
 use ottla_types::{
     Saturate,
     repartition::{Partitioner, Role},

@@ -5,7 +5,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use ottla_client::{ConsumedRecord, Decompressor, relay::Failure};
-use ottla_protocol::hash::key_hash;
+use ottla_protocol::broker::hash::key_hash;
 use ottla_types::{Saturate, repartition::Partitioner};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep_until};

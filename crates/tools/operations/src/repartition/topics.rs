@@ -7,7 +7,7 @@ use ottla_client::{
     relay::{Context as _, Failure, writer::retry},
 };
 use ottla_protocol::{
-    deleted_topics::Action,
+    broker::deleted_topics::Action,
     messages::{
         DescribeConfigsRequest, DescribeConfigsResponse,
         describe_configs_request::DescribeConfigsResource,

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
 use ottla_metadata::deleted;
-use ottla_protocol::deleted_topics::Action;
+use ottla_protocol::broker::deleted_topics::Action;
 use ottla_storage::{broker::directory::partition_metadata, fs::FileSystem};
 use ottla_types::{ErrorCode, Now, TopicId};
 

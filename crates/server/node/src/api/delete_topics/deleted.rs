@@ -5,7 +5,7 @@
 
 use ottla_metadata::Refusal;
 use ottla_protocol::{
-    deleted_topics::{Action, Change, Message, MessageError, Outcome},
+    broker::deleted_topics::{Action, Change, Message, MessageError, Outcome},
     messages::{DeleteTopicsRequest, DeleteTopicsResponse},
 };
 use ottla_types::ErrorCode;

@@ -9,7 +9,7 @@ use ottla_metadata::{
     deleted::{self, Note, State},
     deleted_remains,
 };
-use ottla_protocol::deleted_topics::{KeptTopic, Message, PAGE_TOPICS, Question, Report};
+use ottla_protocol::broker::deleted_topics::{KeptTopic, Message, PAGE_TOPICS, Question, Report};
 use ottla_tiering::{RemoteLog, SegmentState};
 use ottla_types::{ErrorCode, Offset, PartitionIndex, Saturate, WallMs};
 

@@ -4,7 +4,7 @@
 
 use std::cmp::Reverse;
 
-use ottla_protocol::health_report::{self, HealthReport};
+use ottla_protocol::broker::health_report::{self, HealthReport};
 
 use crate::{
     admission::{Operation, Resource},

@@ -11,8 +11,8 @@ use std::{
 };
 
 use ottla_protocol::{
+    broker::scrub_report::{OpenLoss, ScrubReport},
     messages::DescribeLogDirsRequest,
-    scrub_report::{OpenLoss, ScrubReport},
 };
 use ottla_types::loss::Loss;
 

@@ -6,9 +6,8 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_metadata::{Image, state::Topic};
 use ottla_protocol::{
-    client_report::ClientReport,
+    broker::{client_report::ClientReport, use_report::UseReport},
     messages::{DescribeLogDirsRequest, DescribeLogDirsResponse},
-    use_report::UseReport,
 };
 use ottla_types::TopicId;
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::{messages::ListOffsetsRequest, share_waits};
+use ottla_protocol::{broker::share_waits, messages::ListOffsetsRequest};
 use ottla_types::ErrorCode;
 
 use crate::{

@@ -11,7 +11,7 @@ use ottla_metadata::{
     Image,
     deleted::{self, Note, State},
 };
-use ottla_protocol::saved_offsets::{GroupsQuestion, SavedGroup};
+use ottla_protocol::broker::saved_offsets::{GroupsQuestion, SavedGroup};
 use ottla_types::{Mono, Now, Offset, TopicId, WallMs};
 
 use super::Groups;

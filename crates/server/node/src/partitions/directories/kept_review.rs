@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, ops::Range, sync::Arc};
 
 use ottla_metadata::deleted::{self, Note};
-use ottla_protocol::deleted_topics::KeptCopy;
+use ottla_protocol::broker::deleted_topics::KeptCopy;
 use ottla_storage::broker::directory::kept::KeptReplica;
 use ottla_types::{Now, Offset, PartitionIndex, TopicId, Uuid, WallMs, text::counted};
 use tracing::{info, warn};

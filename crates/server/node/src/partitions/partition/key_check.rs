@@ -2,7 +2,7 @@
 //!
 //! A Produce request does not say which number of partitions its sender knows, so only the keys reveal an outdated one.
 
-use ottla_protocol::hash::key_hash;
+use ottla_protocol::broker::hash::key_hash;
 use ottla_records::{RecordView, validate::ValidatedBatch};
 use ottla_types::{ErrorCode, PartitionIndex, Saturate, repartition::Partitioner};
 

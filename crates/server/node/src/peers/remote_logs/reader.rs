@@ -451,7 +451,7 @@ fn fetch(topic_id: TopicId, partitions: Vec<FetchPartition<'static>>) -> Outgoin
             partitions,
             ..FetchTopic::default()
         }],
-        unknown_tags: ottla_protocol::fetch_errors::request_tags(),
+        unknown_tags: ottla_protocol::broker::fetch_errors::request_tags(),
         ..FetchRequest::default()
     })
 }

@@ -3,8 +3,8 @@
 use std::{sync::Arc, time::Duration};
 
 use ottla_protocol::{
+    broker::share_waits::{self, ShareWaits},
     messages as m,
-    share_waits::{self, ShareWaits},
 };
 use ottla_records::{BatchBuilder, RecordDraft};
 use ottla_testkit::{Sequence, TestNode, config};

@@ -19,7 +19,7 @@ use ottla_client::{
 };
 use ottla_protocol::{
     ApiKey,
-    health_report::HealthReport,
+    broker::health_report::HealthReport,
     messages::{
         DescribeClusterRequest, DescribeClusterResponse, DescribeLogDirsResponse, MetadataRequest,
         MetadataResponse,

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use ottla_protocol::health_report::{HealthReport, Problem, Severity};
+use ottla_protocol::broker::health_report::{HealthReport, Problem, Severity};
 use ottla_types::text::{Escaped, counted, duration};
 
 use super::Report;

@@ -1,6 +1,6 @@
 //! What the short form of a verdict shows, and what it folds.
 
-use ottla_protocol::health_report::Severity;
+use ottla_protocol::broker::health_report::Severity;
 
 use super::{
     services::{problem, report},

@@ -1,7 +1,7 @@
 //! The verdict on damaged and set-aside records.
 
 use ottla_client::admin::scrub::{DamagedRange, ScrubReport, SetAsideRecords};
-use ottla_protocol::scrub_report::OpenLoss;
+use ottla_protocol::broker::scrub_report::OpenLoss;
 use ottla_types::{Offset, PartitionIndex, loss::Loss};
 
 use super::*;

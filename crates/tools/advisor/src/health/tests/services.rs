@@ -1,6 +1,6 @@
 //! The verdict on the brokers' own reports, and on a probe.
 
-use ottla_protocol::health_report::{HealthReport, Problem, Severity};
+use ottla_protocol::broker::health_report::{HealthReport, Problem, Severity};
 use ottla_types::{BrokerId, WallMs};
 
 use super::*;

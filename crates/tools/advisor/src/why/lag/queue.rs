@@ -11,8 +11,8 @@ use ottla_client::{
     internal::{Answers, LIST_OFFSETS, list_offsets_request},
 };
 use ottla_protocol::{
+    broker::share_waits::{self, ShareWaits},
     messages::ListOffsetsResponse,
-    share_waits::{self, ShareWaits},
 };
 use ottla_types::{
     TopicPartition,

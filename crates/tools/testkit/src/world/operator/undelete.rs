@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use ottla_metadata::deleted;
 use ottla_protocol::{
-    deleted_topics::{Action, Undelete},
+    broker::deleted_topics::{Action, Undelete},
     messages::{FetchResponse, ProduceResponse},
 };
 use ottla_types::{BrokerId, ErrorCode, PartitionIndex, TopicId};

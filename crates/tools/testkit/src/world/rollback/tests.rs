@@ -1,4 +1,4 @@
-use ottla_protocol::deleted_topics::Action;
+use ottla_protocol::broker::deleted_topics::Action;
 use ottla_types::extensions::files::LAST_CHANGE;
 
 use super::*;

@@ -230,7 +230,7 @@ impl Script {
         assert_eq!((data.error_code, size_of(&data)), (OK, 0));
         assert!(data.high_watermark > 0 && self.world.now.since(began) >= Duration::from_secs(2));
         self.run_for(Duration::from_secs(1));
-        request.unknown_tags = ottla_protocol::fetch_errors::request_tags();
+        request.unknown_tags = ottla_protocol::broker::fetch_errors::request_tags();
         check_retriable(self.fetch_with(leader, &request)[0].error_code);
     }
 

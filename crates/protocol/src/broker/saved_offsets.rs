@@ -1,5 +1,5 @@
 //! The messages about the groups of a deleted topic. They travel in ListGroups v3+, by the rules of
-//! [`deleted_topics`](crate::deleted_topics), and need ALTER on the cluster.
+//! [`deleted_topics`](crate::broker::deleted_topics), and need ALTER on the cluster.
 
 use ottla_types::{PartitionIndex, TopicId};
 

@@ -1,6 +1,6 @@
 //! [`HealthReport`]: the problems that the subsystems of a broker know of, as they are sent to Ottla's tools.
 //!
-//! The report travels in a tagged field of DescribeLogDirs, by the rules of [`scrub_report`](crate::scrub_report). A
+//! The report travels in a tagged field of DescribeLogDirs, by the rules of [`scrub_report`](crate::broker::scrub_report). A
 //! problem is text, so a tool also shows those of subsystems that are newer than the tool.
 
 use ottla_types::{BrokerId, Saturate, WallMs, extensions::tags};

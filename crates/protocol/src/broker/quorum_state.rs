@@ -10,7 +10,7 @@
 //! Spec: KIP-595 (version 0), KIP-853 (version 1).
 //!
 //! ```
-//! use ottla_protocol::{messages::QuorumStateData, quorum_state};
+//! use ottla_protocol::{messages::QuorumStateData, broker::quorum_state};
 //!
 //! let text = r#"{"leaderId":1,"leaderEpoch":7,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}"#;
 //! let (state, version) = quorum_state::parse(text).unwrap();

@@ -8,7 +8,7 @@ use ottla_wire::{DecodeError, Reader, UnknownTags, Writer};
 use super::{
     Action, Change, KeptCopy, KeptTopic, Outcome, PartitionPlan, Question, Report, TAG, Undelete,
 };
-use crate::saved_offsets::{GroupsQuestion, GroupsReport, SavedGroup};
+use crate::broker::saved_offsets::{GroupsQuestion, GroupsReport, SavedGroup};
 
 const VERSION: u8 = 1;
 /// The most entries of a list.

@@ -41,15 +41,12 @@ pub struct ScrubReport {
     /// because there are more than [`Self::MAX_ENTRIES`].
     pub omitted: ScrubCounts,
     /// The losses of the whole cluster that no operator has acknowledged, the newest first.
-    #[doc(hidden)]
     pub losses: Vec<OpenLoss>,
     /// The number of entries that `losses` leaves out, for the reasons of `omitted`.
-    #[doc(hidden)]
     pub omitted_losses: u64,
 }
 
 /// A loss that no operator has acknowledged.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenLoss {
     /// Name of the topic.
@@ -384,7 +381,7 @@ mod tests {
     use super::*;
 
     /// The encoding of `full()`, which is also a seed of the fuzz target.
-    const FULL: &[u8] = include_bytes!("../fuzz/tiering_report-scrub");
+    const FULL: &[u8] = include_bytes!("../../fuzz/tiering_report-scrub");
 
     fn full() -> ScrubReport {
         ScrubReport {

@@ -1,12 +1,12 @@
 //! [`UseReport`]: when clients have last written and read the topics of a broker, as it is sent to Ottla's tools.
 //!
-//! The report travels in a tagged field of DescribeLogDirs, by the rules of [`client_report`](crate::client_report). If the
+//! The report travels in a tagged field of DescribeLogDirs, by the rules of [`client_report`](crate::broker::client_report). If the
 //! request names topics, the report has only these.
 
 use ottla_types::{BrokerId, TopicId, extensions::tags};
 use ottla_wire::{DecodeError, Reader, Writer};
 
-use crate::client_report::{
+use crate::broker::client_report::{
     ReportError, blocks, check_version, number, optional, put_blocks, put_number, put_optional,
 };
 
