@@ -52,6 +52,7 @@ macro_rules! emitln {
 mod decode;
 mod encode;
 mod error_codes;
+mod field_docs;
 mod index;
 mod json;
 pub(crate) mod schemas;
@@ -133,9 +134,8 @@ impl Gen<'_> {
             if lt { "<'a>" } else { "" }
         );
         for field in &item.fields {
-            if !field.doc.is_empty() {
-                emitln!(self.out, "    /// {}.", upper_first(&field.doc));
-            }
+            self.out
+                .push_str(&field_docs::comment(self.message, item, field));
             emitln!(
                 self.out,
                 "    pub {}: {},",
@@ -446,12 +446,6 @@ fn ident(field: &Field) -> String {
         "match" => "match_".to_owned(),
         name => name.to_owned(),
     }
-}
-
-fn upper_first(text: &str) -> String {
-    let mut chars = text.chars();
-    let first = chars.next().into_iter().flat_map(char::to_uppercase);
-    first.chain(chars).collect()
 }
 
 /// Converts a camel-case name to snake case. Consecutive capitals remain together.

@@ -5,15 +5,15 @@
 //! request ProduceRequest 0 versions 3-13 flexible 9+ listeners broker
 //!
 //! acks: int16 0+ // how many replicas must have it
-//! topicData: []TopicProduceData 0+
-//!   name: string 0-12 ignorable key entity topicName
+//! topicData: []TopicProduceData 0+ // the records, by topic
+//!   name: string 0-12 ignorable key entity topicName // name of the topic
 //!
 //! struct Shared 0+
-//!   field: int32 0+
+//!   field: int32 0+ // its meaning
 //! ```
 //!
 //! A field is `name: type versions`, followed by any of `null V`, `tag N V`, `default D`, `ignorable`, `key`, `flexible
-//! V` and `entity E`, and optionally by ` // ` and its documentation. Indented lines are the fields of the struct above
+//! V` and `entity E`, and by ` // ` and its description. Indented lines are the fields of the struct above
 //! them. Versions are `3`, `3-5`, `3+` or `none`.
 
 /// A range of versions, both ends included.
@@ -90,7 +90,7 @@ pub enum Type {
 /// One field.
 #[derive(Clone, Debug)]
 pub struct Field {
-    /// Documentation, may be empty.
+    /// The meaning of the field, without a full stop.
     pub doc: String,
     /// Name as in the schema, lower camel case.
     pub name: String,
@@ -142,12 +142,23 @@ pub struct Message {
     pub structs: Vec<Struct>,
 }
 
+impl Message {
+    /// The struct that a field of this type holds, alone or in an array.
+    #[must_use]
+    pub fn struct_of(&self, kind: &Type) -> Option<&Struct> {
+        let name = struct_name(kind)?;
+        self.structs.iter().find(|item| item.name == name)
+    }
+}
+
 /// A malformed line of a schema file.
 #[derive(Debug, thiserror::Error)]
-#[error("line {line}: {text}")]
+#[error("line {line} {problem}: {text}")]
 pub struct SchemaError {
     /// Line number, from 1.
     pub line: usize,
+    /// The fault of the line, such as `is malformed`.
+    pub problem: &'static str,
     /// The line.
     pub text: String,
 }
@@ -162,10 +173,12 @@ pub fn parse(text: &str) -> Result<Message, SchemaError> {
     // By indentation, the index in `structs` of the struct that the next field belongs to.
     let mut open: Vec<usize> = Vec::new();
     for (index, line) in text.lines().enumerate() {
-        let error = || SchemaError {
+        let refusal = |problem| SchemaError {
             line: index + 1,
+            problem,
             text: line.to_owned(),
         };
+        let error = || refusal("is malformed");
         if line.trim().is_empty() {
             continue;
         }
@@ -194,6 +207,9 @@ pub fn parse(text: &str) -> Result<Message, SchemaError> {
             .filter(|_| open.len() == depth + 1)
             .ok_or_else(error)?;
         let field = field(line.trim()).ok_or_else(error)?;
+        if field.doc.is_empty() {
+            return Err(refusal("needs a description of its field after ` // `"));
+        }
         if let Some(name) = struct_name(&field.kind)
             && !is_shared(text, name)
         {
@@ -207,7 +223,8 @@ pub fn parse(text: &str) -> Result<Message, SchemaError> {
     }
     message.ok_or_else(|| SchemaError {
         line: 1,
-        text: "no message".to_owned(),
+        problem: "must begin a message",
+        text: text.to_owned(),
     })
 }
 

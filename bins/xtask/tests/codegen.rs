@@ -41,6 +41,48 @@ fn the_table_of_apis_is_fresh() {
 }
 
 #[test]
+fn a_field_without_a_description_is_refused() {
+    let text = "data Example versions 0 flexible none\nsize: int32 0+";
+    assert_eq!(
+        schema::parse(text).unwrap_err().to_string(),
+        "line 2 needs a description of its field after ` // `: size: int32 0+"
+    );
+    assert!(schema::parse(&format!("{text} // in bytes")).is_ok());
+}
+
+#[test]
+fn the_documentation_of_a_field_has_its_versions_and_its_default() {
+    let files = codegen::generate(root()).unwrap();
+    for (file, facts, field) in [
+        ("fetch_request.rs", "Versions 4 to 18", "min_bytes"),
+        (
+            "fetch_request.rs",
+            "Versions 4 to 18. Default: `2147483647`",
+            "max_bytes",
+        ),
+        (
+            "fetch_request.rs",
+            "Versions 12 to 18, nullable, tagged. Other versions leave it out. Default: `None`",
+            "cluster_id",
+        ),
+        (
+            "metadata_request.rs",
+            "Versions 0 to 13, nullable in versions 1 to 13. Default: empty, not `None`",
+            "topics",
+        ),
+        // Its schema says `0+`, but the struct that holds it is newer.
+        (
+            "fetch_response.rs",
+            "Versions 12 to 18. Default: `-1`",
+            "end_offset",
+        ),
+    ] {
+        let expected = format!("    /// {facts}.\n    pub {field}:");
+        assert!(files[file].contains(&expected), "{file} lacks {expected}");
+    }
+}
+
+#[test]
 #[ignore = "needs Apache Kafka's schemas, which `interop/reference.py schemas` downloads"]
 fn schemas_agree_with_the_reference_field_by_field() {
     let families = fs::read_dir(root().join("target/kafka-schemas/4.4"));

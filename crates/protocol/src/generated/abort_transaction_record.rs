@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// The records since the begin of the transaction never take effect.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AbortTransactionRecord<'a> {
+    /// Why the transaction was aborted, or null.
+    ///
+    /// Version 0, nullable, tagged. Default: `None`.
     pub reason: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

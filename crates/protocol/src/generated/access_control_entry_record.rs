@@ -6,15 +6,37 @@ use super::super::prelude::*;
 /// An ACL exists.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AccessControlEntryRecord<'a> {
+    /// Id of the ACL.
+    ///
+    /// Version 0.
     pub id: Uuid,
+    /// Type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional id, 6 delegation token, 7 user.
+    ///
+    /// Version 0.
     pub resource_type: i8,
+    /// Name of the resource, or a prefix of names; `*` for all resources of the type.
+    ///
+    /// Version 0.
     pub resource_name: Cow<'a, str>,
     /// How the name is compared with resources: 3 literally, 4 as a prefix.
+    ///
+    /// Version 0.
     pub pattern_type: i8,
+    /// Principal that the ACL applies to, such as `User:alice`; `User:*` for all.
+    ///
+    /// Version 0.
     pub principal: Cow<'a, str>,
+    /// IP address of the clients that the ACL applies to; `*` for all.
+    ///
+    /// Version 0.
     pub host: Cow<'a, str>,
+    /// The operation: 2 all, 3 read, 4 write, 5 create, 6 delete, 7 alter, 8 describe, 9 cluster action, 10 describe configs, 11 alter configs, 12 idempotent write, 13 create tokens, 14 describe tokens, 15 two-phase commit.
+    ///
+    /// Version 0.
     pub operation: i8,
     /// Whether the ACL denies (2) or allows (3) the operation.
+    ///
+    /// Version 0.
     pub permission_type: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

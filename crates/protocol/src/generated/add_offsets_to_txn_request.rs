@@ -6,9 +6,21 @@ use super::super::prelude::*;
 /// Adds the offsets of a group to a transaction.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AddOffsetsToTxnRequest<'a> {
+    /// `transactional.id` of the producer.
+    ///
+    /// Versions 0 to 4.
     pub transactional_id: Cow<'a, str>,
+    /// Id of the producer, from `InitProducerId`.
+    ///
+    /// Versions 0 to 4.
     pub producer_id: i64,
+    /// Epoch of the producer; brokers refuse requests with an older one.
+    ///
+    /// Versions 0 to 4.
     pub producer_epoch: i16,
+    /// Id of the group.
+    ///
+    /// Versions 0 to 4.
     pub group_id: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,10 +6,25 @@ use super::super::prelude::*;
 /// Adds partitions to a transaction, or verifies that they are in it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AddPartitionsToTxnRequest<'a> {
+    /// The transactions, as brokers send them; clients use the versions before 4.
+    ///
+    /// Versions 4 to 5. Other versions refuse any value but the default.
     pub transactions: Vec<AddPartitionsToTxnTransaction<'a>>,
+    /// `transactional.id` of the producer.
+    ///
+    /// Versions 0 to 3. Other versions refuse any value but the default.
     pub v3_and_below_transactional_id: Cow<'a, str>,
+    /// Id of the producer, from `InitProducerId`.
+    ///
+    /// Versions 0 to 3. Other versions refuse any value but the default.
     pub v3_and_below_producer_id: i64,
+    /// Epoch of the producer; brokers refuse requests with an older one.
+    ///
+    /// Versions 0 to 3. Other versions refuse any value but the default.
     pub v3_and_below_producer_epoch: i16,
+    /// The partitions to add, by topic.
+    ///
+    /// Versions 0 to 3. Other versions refuse any value but the default.
     pub v3_and_below_topics: Vec<AddPartitionsToTxnTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -113,11 +128,25 @@ impl Request for AddPartitionsToTxnRequest<'_> {
 /// A struct within [`AddPartitionsToTxnRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AddPartitionsToTxnTransaction<'a> {
+    /// `transactional.id` of the producer.
+    ///
+    /// Versions 4 to 5.
     pub transactional_id: Cow<'a, str>,
+    /// Id of the producer, from `InitProducerId`.
+    ///
+    /// Versions 4 to 5.
     pub producer_id: i64,
+    /// Epoch of the producer; brokers refuse requests with an older one.
+    ///
+    /// Versions 4 to 5.
     pub producer_epoch: i16,
     /// Whether to check only that the partitions are in the transaction.
+    ///
+    /// Versions 4 to 5.
     pub verify_only: bool,
+    /// The partitions to add or verify, by topic.
+    ///
+    /// Versions 4 to 5.
     pub topics: Vec<AddPartitionsToTxnTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -198,7 +227,13 @@ impl<'a> AddPartitionsToTxnTransaction<'a> {
 /// A struct within [`AddPartitionsToTxnRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AddPartitionsToTxnTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 5.
     pub name: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 0 to 5.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

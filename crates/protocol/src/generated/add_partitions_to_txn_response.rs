@@ -7,10 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct AddPartitionsToTxnResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 5.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 4 to 5. Other versions leave it out.
     pub error_code: ErrorCode,
+    /// The results, by transaction.
+    ///
+    /// Versions 4 to 5. Other versions refuse any value but the default.
     pub results_by_transaction: Vec<AddPartitionsToTxnResult<'a>>,
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 3. Other versions refuse any value but the default.
     pub results_by_topic_v3_and_below: Vec<AddPartitionsToTxnTopicResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -130,7 +140,13 @@ impl Response for AddPartitionsToTxnResponse<'_> {
 /// A struct within [`AddPartitionsToTxnResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AddPartitionsToTxnResult<'a> {
+    /// `transactional.id` of the producer.
+    ///
+    /// Versions 4 to 5.
     pub transactional_id: Cow<'a, str>,
+    /// The results, by topic.
+    ///
+    /// Versions 4 to 5.
     pub topic_results: Vec<AddPartitionsToTxnTopicResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -193,7 +209,13 @@ impl<'a> AddPartitionsToTxnResult<'a> {
 /// A struct within [`AddPartitionsToTxnResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AddPartitionsToTxnTopicResult<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 5.
     pub name: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Versions 0 to 5.
     pub results_by_partition: Vec<AddPartitionsToTxnPartitionResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -252,7 +274,13 @@ impl<'a> AddPartitionsToTxnTopicResult<'a> {
 /// A struct within [`AddPartitionsToTxnResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AddPartitionsToTxnPartitionResult<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 5.
     pub partition_index: i32,
+    /// Error code of the partition; 0 for success.
+    ///
+    /// Versions 0 to 5.
     pub partition_error_code: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,13 +6,29 @@ use super::super::prelude::*;
 /// Adds a voter to the quorum.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AddRaftVoterRequest<'a> {
+    /// Id of the sender's cluster, which the receiver compares with its own; null skips the check.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub cluster_id: Option<Cow<'a, str>>,
     /// How long the broker may wait before it responds.
+    ///
+    /// Versions 0 to 1.
     pub timeout_ms: i32,
+    /// Node id of the voter.
+    ///
+    /// Versions 0 to 1.
     pub voter_id: i32,
     /// Id of the voter's metadata directory; a voter that lost its disk has a new one.
+    ///
+    /// Versions 0 to 1.
     pub voter_directory_id: Uuid,
+    /// The node's listeners.
+    ///
+    /// Versions 0 to 1.
     pub listeners: Vec<Listener<'a>>,
+    /// Whether the leader responds only when the new set of voters is committed, instead of as soon as it is appended.
+    ///
+    /// Version 1. Other versions refuse any value but the default. Default: `true`.
     pub ack_when_committed: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -112,8 +128,17 @@ impl Request for AddRaftVoterRequest<'_> {
 /// A struct within [`AddRaftVoterRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listener<'a> {
+    /// Name of the listener, such as `CONTROLLER`.
+    ///
+    /// Versions 0 to 1.
     pub name: Cow<'a, str>,
+    /// Host name or IP address.
+    ///
+    /// Versions 0 to 1.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Versions 0 to 1.
     pub port: u16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,8 +6,13 @@ use super::super::prelude::*;
 /// A broker's request for a block of producer ids.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AllocateProducerIdsRequest<'a> {
+    /// Node id of the broker that sends the request.
+    ///
+    /// Version 0.
     pub broker_id: i32,
     /// Epoch of the broker's registration; the controller refuses requests from earlier registrations.
+    ///
+    /// Version 0. Default: `-1`.
     pub broker_epoch: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

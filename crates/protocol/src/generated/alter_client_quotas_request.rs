@@ -6,8 +6,13 @@ use super::super::prelude::*;
 /// Sets or removes quotas.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterClientQuotasRequest<'a> {
+    /// The changes, by entity.
+    ///
+    /// Versions 0 to 1.
     pub entries: Vec<EntryData<'a>>,
     /// Whether the request is only checked and changes nothing.
+    ///
+    /// Versions 0 to 1.
     pub validate_only: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -89,7 +94,13 @@ impl Request for AlterClientQuotasRequest<'_> {
 /// A struct within [`AlterClientQuotasRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct EntryData<'a> {
+    /// The parts that together identify whom the quota applies to, such as a user and a client id.
+    ///
+    /// Versions 0 to 1.
     pub entity: Vec<EntityData<'a>>,
+    /// The quotas to set or remove.
+    ///
+    /// Versions 0 to 1.
     pub ops: Vec<OpData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -149,7 +160,12 @@ impl<'a> EntryData<'a> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct EntityData<'a> {
     /// The entity type of the quota: `user`, `client-id` or `ip`.
+    ///
+    /// Versions 0 to 1.
     pub entity_type: Cow<'a, str>,
+    /// The user name, client id or IP address; null for the default of the entity type.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub entity_name: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -208,8 +224,17 @@ impl<'a> EntityData<'a> {
 /// A struct within [`AlterClientQuotasRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OpData<'a> {
+    /// Name of the quota, such as `producer_byte_rate`.
+    ///
+    /// Versions 0 to 1.
     pub key: Cow<'a, str>,
+    /// The limit, in the unit of the quota.
+    ///
+    /// Versions 0 to 1.
     pub value: f64,
+    /// Whether the quota is removed instead of set.
+    ///
+    /// Versions 0 to 1.
     pub remove: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterClientQuotasResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 1.
     pub throttle_time_ms: i32,
+    /// The result for each entity.
+    ///
+    /// Versions 0 to 1.
     pub entries: Vec<EntryData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -99,10 +104,17 @@ impl Response for AlterClientQuotasResponse<'_> {
 /// A struct within [`AlterClientQuotasResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct EntryData<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// The parts that together identify whom the quota applies to, such as a user and a client id.
+    ///
+    /// Versions 0 to 1.
     pub entity: Vec<EntityData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -166,7 +178,12 @@ impl<'a> EntryData<'a> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct EntityData<'a> {
     /// The entity type of the quota: `user`, `client-id` or `ip`.
+    ///
+    /// Versions 0 to 1.
     pub entity_type: Cow<'a, str>,
+    /// The user name, client id or IP address; null for the default of the entity type.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub entity_name: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

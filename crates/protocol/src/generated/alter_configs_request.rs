@@ -6,8 +6,13 @@ use super::super::prelude::*;
 /// Replaces all configuration of resources.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterConfigsRequest<'a> {
+    /// The resources to change.
+    ///
+    /// Versions 0 to 2.
     pub resources: Vec<AlterConfigsResource<'a>>,
     /// Whether the request is only checked and changes nothing.
+    ///
+    /// Versions 0 to 2.
     pub validate_only: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -89,8 +94,17 @@ impl Request for AlterConfigsRequest<'_> {
 /// A struct within [`AlterConfigsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterConfigsResource<'a> {
+    /// Type of the resource: 2 topic, 4 broker, 8 broker's loggers, 16 client metrics, 32 group.
+    ///
+    /// Versions 0 to 2.
     pub resource_type: i8,
+    /// Name of the resource; for a broker its node id, or empty for the default of all brokers.
+    ///
+    /// Versions 0 to 2.
     pub resource_name: Cow<'a, str>,
+    /// The new settings of the resource; all others return to their defaults.
+    ///
+    /// Versions 0 to 2.
     pub configs: Vec<AlterableConfig<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -153,7 +167,13 @@ impl<'a> AlterConfigsResource<'a> {
 /// A struct within [`AlterConfigsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterableConfig<'a> {
+    /// Name of the setting.
+    ///
+    /// Versions 0 to 2.
     pub name: Cow<'a, str>,
+    /// Value of the setting.
+    ///
+    /// Versions 0 to 2, nullable. Default: empty, not `None`.
     pub value: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

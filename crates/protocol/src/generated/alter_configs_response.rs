@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterConfigsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 2.
     pub throttle_time_ms: i32,
+    /// The result for each resource.
+    ///
+    /// Versions 0 to 2.
     pub responses: Vec<AlterConfigsResourceResponse<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -99,11 +104,21 @@ impl Response for AlterConfigsResponse<'_> {
 /// A struct within [`AlterConfigsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterConfigsResourceResponse<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 2.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 2, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// Type of the resource: 2 topic, 4 broker, 8 broker's loggers, 16 client metrics, 32 group.
+    ///
+    /// Versions 0 to 2.
     pub resource_type: i8,
+    /// Name of the resource; for a broker its node id, or empty for the default of all brokers.
+    ///
+    /// Versions 0 to 2.
     pub resource_name: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

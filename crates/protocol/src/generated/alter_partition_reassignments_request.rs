@@ -7,8 +7,16 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterPartitionReassignmentsRequest<'a> {
     /// How long the broker may wait before it responds.
+    ///
+    /// Versions 0 to 1. Default: `60000`.
     pub timeout_ms: i32,
+    /// Whether a move may change the number of replicas of a partition.
+    ///
+    /// Version 1. Other versions refuse any value but the default. Default: `true`.
     pub allow_replication_factor_change: bool,
+    /// The partitions that the request is about, by topic.
+    ///
+    /// Versions 0 to 1.
     pub topics: Vec<ReassignableTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -96,7 +104,13 @@ impl Request for AlterPartitionReassignmentsRequest<'_> {
 /// A struct within [`AlterPartitionReassignmentsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReassignableTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub name: Cow<'a, str>,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<ReassignablePartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -155,7 +169,13 @@ impl<'a> ReassignableTopic<'a> {
 /// A struct within [`AlterPartitionReassignmentsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReassignablePartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 1.
     pub partition_index: i32,
+    /// Node ids of the new replicas, the preferred leader first; null cancels a running move.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub replicas: Option<Vec<i32>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

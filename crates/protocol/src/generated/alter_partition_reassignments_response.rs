@@ -7,12 +7,24 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterPartitionReassignmentsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 1.
     pub throttle_time_ms: i32,
+    /// Whether the request allowed moves that change the number of replicas.
+    ///
+    /// Version 1. Other versions leave it out. Default: `true`.
     pub allow_replication_factor_change: bool,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 1.
     pub responses: Vec<ReassignableTopicResponse<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -119,7 +131,13 @@ impl Response for AlterPartitionReassignmentsResponse<'_> {
 /// A struct within [`AlterPartitionReassignmentsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReassignableTopicResponse<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub name: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<ReassignablePartitionResponse<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -178,10 +196,17 @@ impl<'a> ReassignableTopicResponse<'a> {
 /// A struct within [`AlterPartitionReassignmentsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReassignablePartitionResponse<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 1.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

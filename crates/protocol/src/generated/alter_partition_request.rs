@@ -6,9 +6,17 @@ use super::super::prelude::*;
 /// A leader's proposal of a new in-sync set.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterPartitionRequest<'a> {
+    /// Node id of the broker that sends the request.
+    ///
+    /// Versions 2 to 3.
     pub broker_id: i32,
     /// Epoch of the broker's registration; the controller refuses requests from earlier registrations.
+    ///
+    /// Versions 2 to 3. Default: `-1`.
     pub broker_epoch: i64,
+    /// The partitions that the request is about, by topic.
+    ///
+    /// Versions 2 to 3.
     pub topics: Vec<TopicData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -94,7 +102,13 @@ impl Request for AlterPartitionRequest<'_> {
 /// A struct within [`AlterPartitionRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicData<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 2 to 3.
     pub topic_id: Uuid,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Versions 2 to 3.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -153,13 +167,29 @@ impl<'a> TopicData<'a> {
 /// A struct within [`AlterPartitionRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 2 to 3.
     pub partition_index: i32,
+    /// Leader epoch in which the sender leads the partition.
+    ///
+    /// Versions 2 to 3.
     pub leader_epoch: i32,
+    /// Node ids of the proposed in-sync replicas.
+    ///
+    /// Version 2. Other versions refuse any value but the default.
     pub new_isr: Vec<i32>,
+    /// The proposed in-sync replicas, each with its broker epoch.
+    ///
+    /// Version 3. Other versions refuse any value but the default.
     pub new_isr_with_epochs: Vec<BrokerState<'a>>,
     /// 1 after an unclean election until the leader has recovered, else 0.
+    ///
+    /// Versions 2 to 3.
     pub leader_recovery_state: i8,
     /// Increases with every change of the partition's leader or replicas.
+    ///
+    /// Versions 2 to 3.
     pub partition_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -238,8 +268,13 @@ impl<'a> PartitionData<'a> {
 /// A struct within [`AlterPartitionRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerState<'a> {
+    /// Node id of the replica.
+    ///
+    /// Version 3.
     pub broker_id: i32,
     /// Epoch of the broker's registration; the controller refuses requests from earlier registrations.
+    ///
+    /// Version 3. Default: `-1`.
     pub broker_epoch: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,9 +7,16 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterPartitionResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 2 to 3.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 2 to 3.
     pub error_code: ErrorCode,
+    /// The results, by topic.
+    ///
+    /// Versions 2 to 3.
     pub topics: Vec<TopicData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -108,7 +115,13 @@ impl Response for AlterPartitionResponse<'_> {
 /// A struct within [`AlterPartitionResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicData<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 2 to 3.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Versions 2 to 3.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -167,16 +180,33 @@ impl<'a> TopicData<'a> {
 /// A struct within [`AlterPartitionResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 2 to 3.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 2 to 3.
     pub error_code: ErrorCode,
+    /// Node id of the leader.
+    ///
+    /// Versions 2 to 3.
     pub leader_id: i32,
+    /// Leader epoch of the partition; increases with every change of leader.
+    ///
+    /// Versions 2 to 3.
     pub leader_epoch: i32,
     /// In-sync replicas.
+    ///
+    /// Versions 2 to 3.
     pub isr: Vec<i32>,
     /// 1 after an unclean election until the leader has recovered, else 0.
+    ///
+    /// Versions 2 to 3.
     pub leader_recovery_state: i8,
     /// Increases with every change of the partition's leader or replicas.
+    ///
+    /// Versions 2 to 3.
     pub partition_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Moves replicas of a broker to other log directories.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterReplicaLogDirsRequest<'a> {
+    /// The target directories, each with the replicas to move there.
+    ///
+    /// Versions 1 to 2.
     pub dirs: Vec<AlterReplicaLogDir<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -83,7 +86,13 @@ impl Request for AlterReplicaLogDirsRequest<'_> {
 /// A struct within [`AlterReplicaLogDirsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterReplicaLogDir<'a> {
+    /// Absolute path of the log directory.
+    ///
+    /// Versions 1 to 2.
     pub path: Cow<'a, str>,
+    /// The replicas to move to the directory, by topic.
+    ///
+    /// Versions 1 to 2.
     pub topics: Vec<AlterReplicaLogDirTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -142,7 +151,13 @@ impl<'a> AlterReplicaLogDir<'a> {
 /// A struct within [`AlterReplicaLogDirsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterReplicaLogDirTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 1 to 2.
     pub name: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 1 to 2.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

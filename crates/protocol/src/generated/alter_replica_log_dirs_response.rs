@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterReplicaLogDirsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 2.
     pub throttle_time_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Versions 1 to 2.
     pub results: Vec<AlterReplicaLogDirTopicResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -101,7 +106,13 @@ impl Response for AlterReplicaLogDirsResponse<'_> {
 /// A struct within [`AlterReplicaLogDirsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterReplicaLogDirTopicResult<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 1 to 2.
     pub topic_name: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Versions 1 to 2.
     pub partitions: Vec<AlterReplicaLogDirPartitionResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -160,8 +171,13 @@ impl<'a> AlterReplicaLogDirTopicResult<'a> {
 /// A struct within [`AlterReplicaLogDirsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterReplicaLogDirPartitionResult<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 1 to 2.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 2.
     pub error_code: ErrorCode,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Sets the start offsets of a share group that has no members.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterShareGroupOffsetsRequest<'a> {
+    /// Id of the share group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
+    /// The partitions that the request is about, by topic.
+    ///
+    /// Version 0.
     pub topics: Vec<AlterShareGroupOffsetsRequestTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -88,7 +94,13 @@ impl Request for AlterShareGroupOffsetsRequest<'_> {
 /// A struct within [`AlterShareGroupOffsetsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterShareGroupOffsetsRequestTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub topic_name: Cow<'a, str>,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Version 0.
     pub partitions: Vec<AlterShareGroupOffsetsRequestPartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -147,7 +159,13 @@ impl<'a> AlterShareGroupOffsetsRequestTopic<'a> {
 /// A struct within [`AlterShareGroupOffsetsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterShareGroupOffsetsRequestPartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition_index: i32,
+    /// Offset of the first record that the group is to receive.
+    ///
+    /// Version 0.
     pub start_offset: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

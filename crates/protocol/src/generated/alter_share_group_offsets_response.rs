@@ -7,11 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterShareGroupOffsetsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Version 0.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// The results, by topic.
+    ///
+    /// Version 0.
     pub responses: Vec<AlterShareGroupOffsetsResponseTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -114,8 +123,17 @@ impl Response for AlterShareGroupOffsetsResponse<'_> {
 /// A struct within [`AlterShareGroupOffsetsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterShareGroupOffsetsResponseTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub topic_name: Cow<'a, str>,
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Version 0.
     pub partitions: Vec<AlterShareGroupOffsetsResponsePartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -178,10 +196,17 @@ impl<'a> AlterShareGroupOffsetsResponseTopic<'a> {
 /// A struct within [`AlterShareGroupOffsetsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterShareGroupOffsetsResponsePartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Sets or removes SCRAM credentials of users.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterUserScramCredentialsRequest<'a> {
+    /// The credentials to remove.
+    ///
+    /// Version 0.
     pub deletions: Vec<ScramCredentialDeletion<'a>>,
+    /// The credentials to create or replace.
+    ///
+    /// Version 0.
     pub upsertions: Vec<ScramCredentialUpsertion<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -88,7 +94,13 @@ impl Request for AlterUserScramCredentialsRequest<'_> {
 /// A struct within [`AlterUserScramCredentialsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ScramCredentialDeletion<'a> {
+    /// Name of the user.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// The SCRAM mechanism: 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
+    ///
+    /// Version 0.
     pub mechanism: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -147,10 +159,25 @@ impl<'a> ScramCredentialDeletion<'a> {
 /// A struct within [`AlterUserScramCredentialsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ScramCredentialUpsertion<'a> {
+    /// Name of the user.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// The SCRAM mechanism: 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
+    ///
+    /// Version 0.
     pub mechanism: i8,
+    /// Number of rounds with which the password is hashed.
+    ///
+    /// Version 0.
     pub iterations: i32,
+    /// Random bytes with which the password is hashed.
+    ///
+    /// Version 0.
     pub salt: Cow<'a, [u8]>,
+    /// The password after hashing with the salt (`SaltedPassword` of RFC 5802).
+    ///
+    /// Version 0.
     pub salted_password: Cow<'a, [u8]>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

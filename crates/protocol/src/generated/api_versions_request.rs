@@ -7,12 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ApiVersionsRequest<'a> {
     /// Name of the client library, such as `apache-kafka-java`; brokers refuse an empty one with `INVALID_REQUEST`.
+    ///
+    /// Versions 3 to 5. Other versions leave it out.
     pub client_software_name: Cow<'a, str>,
     /// Version of the client library; brokers refuse an empty one with `INVALID_REQUEST`.
+    ///
+    /// Versions 3 to 5. Other versions leave it out.
     pub client_software_version: Cow<'a, str>,
     /// The cluster that the client expects; set together with `nodeId`.
+    ///
+    /// Version 5, nullable. Other versions leave it out. Default: `None`.
     pub cluster_id: Option<Cow<'a, str>>,
     /// The broker that the client expects; another one answers `REBOOTSTRAP_REQUIRED`.
+    ///
+    /// Version 5. Other versions leave it out. Default: `-1`.
     pub node_id: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

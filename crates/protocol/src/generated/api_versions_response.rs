@@ -6,18 +6,33 @@ use super::super::prelude::*;
 /// Answer to `ApiVersions`: versions by API, and the features of the cluster.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ApiVersionsResponse<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 5.
     pub error_code: ErrorCode,
+    /// The APIs that the node serves, each with its versions.
+    ///
+    /// Versions 0 to 5.
     pub api_keys: Vec<ApiVersion<'a>>,
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 5. Other versions leave it out.
     pub throttle_time_ms: i32,
     /// Levels of the features that this node supports.
+    ///
+    /// Versions 3 to 5, tagged. Other versions leave it out.
     pub supported_features: Vec<SupportedFeatureKey<'a>>,
     /// Metadata offset at which the finalized features were read, or -1 if unknown.
+    ///
+    /// Versions 3 to 5, tagged. Other versions leave it out. Default: `-1`.
     pub finalized_features_epoch: i64,
     /// Levels of the features that the cluster uses.
+    ///
+    /// Versions 3 to 5, tagged. Other versions leave it out.
     pub finalized_features: Vec<FinalizedFeatureKey<'a>>,
     /// Used only while a cluster migrates from ZooKeeper.
+    ///
+    /// Versions 3 to 5, tagged. Other versions leave it out.
     pub zk_migration_ready: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -166,8 +181,17 @@ impl Response for ApiVersionsResponse<'_> {
 /// A struct within [`ApiVersionsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ApiVersion<'a> {
+    /// Number of the API, as in `ApiKey`.
+    ///
+    /// Versions 0 to 5.
     pub api_key: i16,
+    /// Oldest version of the API that the node serves.
+    ///
+    /// Versions 0 to 5.
     pub min_version: i16,
+    /// Newest version of the API that the node serves.
+    ///
+    /// Versions 0 to 5.
     pub max_version: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -230,8 +254,17 @@ impl<'a> ApiVersion<'a> {
 /// A struct within [`ApiVersionsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct SupportedFeatureKey<'a> {
+    /// Name of the feature, such as `metadata.version`.
+    ///
+    /// Versions 3 to 5.
     pub name: Cow<'a, str>,
+    /// Lowest level of the feature that the node supports.
+    ///
+    /// Versions 3 to 5.
     pub min_version: i16,
+    /// Highest level of the feature that the node supports.
+    ///
+    /// Versions 3 to 5.
     pub max_version: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -300,9 +333,17 @@ impl<'a> SupportedFeatureKey<'a> {
 /// A struct within [`ApiVersionsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct FinalizedFeatureKey<'a> {
+    /// Name of the feature, such as `metadata.version`.
+    ///
+    /// Versions 3 to 5.
     pub name: Cow<'a, str>,
     /// The finalized level of the feature.
+    ///
+    /// Versions 3 to 5.
     pub max_version_level: i16,
+    /// Lowest finalized level of the feature; KRaft clusters repeat `max_version_level`.
+    ///
+    /// Versions 3 to 5.
     pub min_version_level: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

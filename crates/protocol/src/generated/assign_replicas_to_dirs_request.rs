@@ -6,9 +6,17 @@ use super::super::prelude::*;
 /// A broker's report of the log directories its replicas are in.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AssignReplicasToDirsRequest<'a> {
+    /// Node id of the broker that sends the request.
+    ///
+    /// Version 0.
     pub broker_id: i32,
     /// Epoch of the broker's registration; the controller refuses requests from earlier registrations.
+    ///
+    /// Version 0. Default: `-1`.
     pub broker_epoch: i64,
+    /// The log directories, each with the replicas that it now holds.
+    ///
+    /// Version 0.
     pub directories: Vec<DirectoryData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -94,7 +102,13 @@ impl Request for AssignReplicasToDirsRequest<'_> {
 /// A struct within [`AssignReplicasToDirsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DirectoryData<'a> {
+    /// Id of the log directory.
+    ///
+    /// Version 0.
     pub id: Uuid,
+    /// The replicas in the directory, by topic.
+    ///
+    /// Version 0.
     pub topics: Vec<TopicData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -153,7 +167,13 @@ impl<'a> DirectoryData<'a> {
 /// A struct within [`AssignReplicasToDirsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicData<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Version 0.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -212,6 +232,9 @@ impl<'a> TopicData<'a> {
 /// A struct within [`AssignReplicasToDirsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition_index: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,9 +7,16 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct AssignReplicasToDirsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Version 0.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
+    /// The results, by log directory.
+    ///
+    /// Version 0.
     pub directories: Vec<DirectoryData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -110,7 +117,13 @@ impl Response for AssignReplicasToDirsResponse<'_> {
 /// A struct within [`AssignReplicasToDirsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DirectoryData<'a> {
+    /// Id of the log directory.
+    ///
+    /// Version 0.
     pub id: Uuid,
+    /// The results, by topic.
+    ///
+    /// Version 0.
     pub topics: Vec<TopicData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -169,7 +182,13 @@ impl<'a> DirectoryData<'a> {
 /// A struct within [`AssignReplicasToDirsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicData<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Version 0.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -228,8 +247,13 @@ impl<'a> TopicData<'a> {
 /// A struct within [`AssignReplicasToDirsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

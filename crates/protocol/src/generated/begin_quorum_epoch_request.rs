@@ -6,9 +6,21 @@ use super::super::prelude::*;
 /// Tells a voter who leads the new epoch.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BeginQuorumEpochRequest<'a> {
+    /// Id of the sender's cluster, which the receiver compares with its own; null skips the check.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub cluster_id: Option<Cow<'a, str>>,
+    /// Node id of the voter that the request is meant for, or -1 if unknown.
+    ///
+    /// Version 1. Other versions leave it out. Default: `-1`.
     pub voter_id: i32,
+    /// The quorum's log, which is partition 0 of `__cluster_metadata`.
+    ///
+    /// Versions 0 to 1.
     pub topics: Vec<TopicData<'a>>,
+    /// The leader's listeners.
+    ///
+    /// Version 1. Other versions leave it out.
     pub leader_endpoints: Vec<LeaderEndpoint<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -98,7 +110,13 @@ impl Request for BeginQuorumEpochRequest<'_> {
 /// A struct within [`BeginQuorumEpochRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicData<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_name: Cow<'a, str>,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -157,10 +175,21 @@ impl<'a> TopicData<'a> {
 /// A struct within [`BeginQuorumEpochRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 1.
     pub partition_index: i32,
     /// Id of the voter's metadata directory; a voter that lost its disk has a new one.
+    ///
+    /// Version 1. Other versions leave it out.
     pub voter_directory_id: Uuid,
+    /// Node id of the epoch's leader.
+    ///
+    /// Versions 0 to 1.
     pub leader_id: i32,
+    /// The epoch that begins.
+    ///
+    /// Versions 0 to 1.
     pub leader_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -227,8 +256,17 @@ impl<'a> PartitionData<'a> {
 /// A struct within [`BeginQuorumEpochRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct LeaderEndpoint<'a> {
+    /// Name of the listener, such as `CONTROLLER`.
+    ///
+    /// Version 1.
     pub name: Cow<'a, str>,
+    /// Host name or IP address.
+    ///
+    /// Version 1.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Version 1.
     pub port: u16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

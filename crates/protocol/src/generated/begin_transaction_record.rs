@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// The records that follow take effect together, at the end of the transaction.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BeginTransactionRecord<'a> {
+    /// Description of the transaction for people, or null.
+    ///
+    /// Version 0, nullable, tagged. Default: `None`.
     pub name: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

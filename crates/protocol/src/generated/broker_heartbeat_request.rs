@@ -6,17 +6,33 @@ use super::super::prelude::*;
 /// Keeps a broker registered, and asks to be unfenced or to shut down.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerHeartbeatRequest<'a> {
+    /// Node id of the broker that sends the request.
+    ///
+    /// Versions 0 to 2.
     pub broker_id: i32,
     /// Epoch of the broker's registration; the controller refuses requests from earlier registrations.
+    ///
+    /// Versions 0 to 2. Default: `-1`.
     pub broker_epoch: i64,
     /// Metadata offset up to which the broker has replayed the log.
+    ///
+    /// Versions 0 to 2.
     pub current_metadata_offset: i64,
     /// Whether the broker asks to be fenced.
+    ///
+    /// Versions 0 to 2.
     pub want_fence: bool,
     /// Whether the broker asks for permission to shut down.
+    ///
+    /// Versions 0 to 2.
     pub want_shut_down: bool,
+    /// Ids of the broker's log directories that have failed.
+    ///
+    /// Versions 1 to 2, tagged. Other versions refuse any value but the default.
     pub offline_log_dirs: Vec<Uuid>,
     /// Ids of the log directories that take no new replicas.
+    ///
+    /// Version 2, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,14 +7,24 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerHeartbeatResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 2.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 2.
     pub error_code: ErrorCode,
     /// Whether the broker has replayed nearly all of the metadata log.
+    ///
+    /// Versions 0 to 2.
     pub is_caught_up: bool,
     /// Whether the broker is fenced; a fenced broker leads no partition.
+    ///
+    /// Versions 0 to 2. Default: `true`.
     pub is_fenced: bool,
     /// Whether the broker may shut down, since it no longer leads a partition.
+    ///
+    /// Versions 0 to 2.
     pub should_shut_down: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

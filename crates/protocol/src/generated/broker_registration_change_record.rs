@@ -6,13 +6,29 @@ use super::super::prelude::*;
 /// A change to a broker's registration: fencing, shutdown, directories.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerRegistrationChangeRecord<'a> {
+    /// Node id of the broker.
+    ///
+    /// Versions 0 to 3.
     pub broker_id: i32,
     /// Epoch of the broker's registration; the controller refuses requests from earlier registrations.
+    ///
+    /// Versions 0 to 3.
     pub broker_epoch: i64,
+    /// 1 fences the broker, -1 unfences it, 0 changes nothing.
+    ///
+    /// Versions 0 to 3, tagged.
     pub fenced: i8,
+    /// 1 if the broker begins a controlled shutdown, 0 changes nothing.
+    ///
+    /// Versions 1 to 3, tagged. Other versions refuse any value but the default.
     pub in_controlled_shutdown: i8,
+    /// Ids of the broker's working log directories; empty if they do not change.
+    ///
+    /// Versions 2 to 3, tagged. Other versions refuse any value but the default.
     pub log_dirs: Vec<Uuid>,
     /// Ids of the log directories that take no new replicas.
+    ///
+    /// Version 3, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

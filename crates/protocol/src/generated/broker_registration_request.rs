@@ -6,16 +6,41 @@ use super::super::prelude::*;
 /// Registers a broker, in a new incarnation, with the controller.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerRegistrationRequest<'a> {
+    /// Node id of the broker that sends the request.
+    ///
+    /// Versions 0 to 4.
     pub broker_id: i32,
+    /// Id of the cluster that the broker belongs to; the controller of another cluster refuses the request.
+    ///
+    /// Versions 0 to 4.
     pub cluster_id: Cow<'a, str>,
     /// Random id that the process chooses at every start.
+    ///
+    /// Versions 0 to 4.
     pub incarnation_id: Uuid,
+    /// The node's listeners.
+    ///
+    /// Versions 0 to 4.
     pub listeners: Vec<Listener<'a>>,
+    /// The features that the node supports, each with its levels.
+    ///
+    /// Versions 0 to 4.
     pub features: Vec<Feature<'a>>,
+    /// Rack of the node, or null if it has none.
+    ///
+    /// Versions 0 to 4, nullable. Default: empty, not `None`.
     pub rack: Option<Cow<'a, str>>,
     /// Used only while a cluster migrates from ZooKeeper.
+    ///
+    /// Versions 1 to 4. Other versions refuse any value but the default.
     pub is_migrating_zk_broker: bool,
+    /// Ids of the broker's working log directories.
+    ///
+    /// Versions 2 to 4. Other versions leave it out.
     pub log_dirs: Vec<Uuid>,
+    /// Epoch of the broker's registration before a clean shutdown; -1 if it may have lost records.
+    ///
+    /// Versions 3 to 4. Other versions leave it out. Default: `-1`.
     pub previous_broker_epoch: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -127,9 +152,21 @@ impl Request for BrokerRegistrationRequest<'_> {
 /// A struct within [`BrokerRegistrationRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listener<'a> {
+    /// Name of the listener, such as `CONTROLLER`.
+    ///
+    /// Versions 0 to 4.
     pub name: Cow<'a, str>,
+    /// Host name or IP address.
+    ///
+    /// Versions 0 to 4.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Versions 0 to 4.
     pub port: u16,
+    /// Security of the listener: 0 `PLAINTEXT`, 1 `SSL`, 2 `SASL_PLAINTEXT`, 3 `SASL_SSL`.
+    ///
+    /// Versions 0 to 4.
     pub security_protocol: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -196,8 +233,17 @@ impl<'a> Listener<'a> {
 /// A struct within [`BrokerRegistrationRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Feature<'a> {
+    /// Name of the feature, such as `metadata.version`.
+    ///
+    /// Versions 0 to 4.
     pub name: Cow<'a, str>,
+    /// Lowest level of the feature that the node supports.
+    ///
+    /// Versions 0 to 4.
     pub min_supported_version: i16,
+    /// Highest level of the feature that the node supports.
+    ///
+    /// Versions 0 to 4.
     pub max_supported_version: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

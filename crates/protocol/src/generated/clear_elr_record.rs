@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// The eligible leader replicas of a topic, or of all, are cleared.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ClearElrRecord<'a> {
+    /// Name of the topic; empty for all topics.
+    ///
+    /// Version 0.
     pub topic_name: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,9 +6,21 @@ use super::super::prelude::*;
 /// A quota of an entity is set or removed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ClientQuotaRecord<'a> {
+    /// The parts that together identify whom the quota applies to, such as a user and a client id.
+    ///
+    /// Version 0.
     pub entity: Vec<EntityData<'a>>,
+    /// Name of the quota, such as `producer_byte_rate`.
+    ///
+    /// Version 0.
     pub key: Cow<'a, str>,
+    /// The limit, in the unit of the quota.
+    ///
+    /// Version 0.
     pub value: f64,
+    /// Whether the quota is removed instead of set.
+    ///
+    /// Version 0.
     pub remove: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -85,7 +97,12 @@ impl<'a> ClientQuotaRecord<'a> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct EntityData<'a> {
     /// The entity type of the quota: `user`, `client-id` or `ip`.
+    ///
+    /// Version 0.
     pub entity_type: Cow<'a, str>,
+    /// The user name, client id or IP address; null for the default of the entity type.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub entity_name: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

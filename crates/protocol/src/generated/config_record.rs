@@ -6,10 +6,21 @@ use super::super::prelude::*;
 /// One configuration entry of a resource; null removes it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConfigRecord<'a> {
+    /// Type of the resource: 2 topic, 4 broker, 8 broker's loggers, 16 client metrics, 32 group.
+    ///
+    /// Version 0.
     pub resource_type: i8,
+    /// Name of the resource; for a broker its node id, or empty for the default of all brokers.
+    ///
+    /// Version 0.
     pub resource_name: Cow<'a, str>,
+    /// Name of the setting.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
     /// Null removes the entry.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub value: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

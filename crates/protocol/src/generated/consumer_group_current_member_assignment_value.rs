@@ -7,10 +7,24 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupCurrentMemberAssignmentValue<'a> {
     /// Epoch of the member; the coordinator refuses requests with an older one.
+    ///
+    /// Version 0.
     pub member_epoch: i32,
+    /// The member's epoch before the current one, which is still accepted in case a response was lost.
+    ///
+    /// Version 0.
     pub previous_member_epoch: i32,
+    /// Progress towards the target assignment: 0 stable, 1 has partitions to give up, 2 waits for partitions of other members.
+    ///
+    /// Version 0.
     pub state: i8,
+    /// The partitions that the member may read.
+    ///
+    /// Version 0.
     pub assigned_partitions: Vec<TopicPartitions<'a>>,
+    /// Partitions that the member has yet to give up.
+    ///
+    /// Version 0.
     pub partitions_pending_revocation: Vec<TopicPartitions<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -90,8 +104,17 @@ impl<'a> ConsumerGroupCurrentMemberAssignmentValue<'a> {
 /// A struct within [`ConsumerGroupCurrentMemberAssignmentValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicPartitions<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// Indexes of the partitions.
+    ///
+    /// Version 0.
     pub partitions: Vec<i32>,
+    /// For each entry of `partitions`, the member epoch in which it was assigned; null or empty in records of older brokers.
+    ///
+    /// Version 0, nullable, tagged. Default: empty, not `None`.
     pub assignment_epochs: Option<Vec<i32>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

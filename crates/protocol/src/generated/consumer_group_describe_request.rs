@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Asks for state and members of consumer groups of the new protocol.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupDescribeRequest<'a> {
+    /// Ids of the groups to describe.
+    ///
+    /// Versions 0 to 1.
     pub group_ids: Vec<Cow<'a, str>>,
+    /// Whether to return the operations that the client may perform on each group.
+    ///
+    /// Versions 0 to 1.
     pub include_authorized_operations: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

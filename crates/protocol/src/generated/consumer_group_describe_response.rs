@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupDescribeResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 1.
     pub throttle_time_ms: i32,
+    /// The result for each group.
+    ///
+    /// Versions 0 to 1.
     pub groups: Vec<DescribedGroup<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -99,17 +104,41 @@ impl Response for ConsumerGroupDescribeResponse<'_> {
 /// A struct within [`ConsumerGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribedGroup<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// Id of the group.
+    ///
+    /// Versions 0 to 1.
     pub group_id: Cow<'a, str>,
+    /// State of the group, such as `Stable` or `Empty`.
+    ///
+    /// Versions 0 to 1.
     pub group_state: Cow<'a, str>,
+    /// Epoch of the group; increases with every change that calls for a new assignment.
+    ///
+    /// Versions 0 to 1.
     pub group_epoch: i32,
+    /// The group epoch for which the target assignment was computed.
+    ///
+    /// Versions 0 to 1.
     pub assignment_epoch: i32,
+    /// Name of the assignor that computes the group's assignment.
+    ///
+    /// Versions 0 to 1.
     pub assignor_name: Cow<'a, str>,
+    /// The members of the group.
+    ///
+    /// Versions 0 to 1.
     pub members: Vec<Member<'a>>,
     /// Bit field of the ACL operations that the client may perform; the smallest int32 if it was not requested.
+    ///
+    /// Versions 0 to 1. Default: `-2147483648`.
     pub authorized_operations: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -196,20 +225,49 @@ impl<'a> DescribedGroup<'a> {
 /// A struct within [`ConsumerGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Member<'a> {
+    /// Id of the member within its group.
+    ///
+    /// Versions 0 to 1.
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub instance_id: Option<Cow<'a, str>>,
-    /// Rack that the client is in, from which a near replica is chosen.
+    /// Rack that the member is in, which assignors may take into account.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub rack_id: Option<Cow<'a, str>>,
     /// Epoch of the member; the coordinator refuses requests with an older one.
+    ///
+    /// Versions 0 to 1.
     pub member_epoch: i32,
+    /// `client.id` of the member.
+    ///
+    /// Versions 0 to 1.
     pub client_id: Cow<'a, str>,
+    /// Address that the member connects from, such as `/10.0.0.1`.
+    ///
+    /// Versions 0 to 1.
     pub client_host: Cow<'a, str>,
+    /// Names of the topics that the member subscribes to.
+    ///
+    /// Versions 0 to 1.
     pub subscribed_topic_names: Vec<Cow<'a, str>>,
     /// Regular expression (RE2) that names of subscribed topics match, or null.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub subscribed_topic_regex: Option<Cow<'a, str>>,
+    /// The partitions that the member has now.
+    ///
+    /// Versions 0 to 1.
     pub assignment: Assignment<'a>,
+    /// The partitions that the member is to have when the group is stable.
+    ///
+    /// Versions 0 to 1.
     pub target_assignment: Assignment<'a>,
+    /// Protocol of the member: 0 classic, 1 consumer, -1 unknown.
+    ///
+    /// Version 1. Other versions leave it out. Default: `-1`.
     pub member_type: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -304,8 +362,17 @@ impl<'a> Member<'a> {
 /// A struct within [`ConsumerGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicPartitions<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_id: Uuid,
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_name: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -368,6 +435,9 @@ impl<'a> TopicPartitions<'a> {
 /// A struct within [`ConsumerGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Assignment<'a> {
+    /// The assigned partitions, by topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_partitions: Vec<TopicPartitions<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

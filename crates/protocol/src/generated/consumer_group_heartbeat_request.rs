@@ -6,21 +6,45 @@ use super::super::prelude::*;
 /// Joins, keeps alive and leaves a consumer group of the new protocol.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupHeartbeatRequest<'a> {
+    /// Id of the group.
+    ///
+    /// Versions 0 to 1.
     pub group_id: Cow<'a, str>,
+    /// Id of the member, which it chooses itself and keeps while it runs; at version 0, empty lets the coordinator choose.
+    ///
+    /// Versions 0 to 1.
     pub member_id: Cow<'a, str>,
     /// Epoch of the member; 0 to join the group, -1 to leave it, -2 to leave it for a while as a static member.
+    ///
+    /// Versions 0 to 1.
     pub member_epoch: i32,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub instance_id: Option<Cow<'a, str>>,
-    /// Rack that the client is in, from which a near replica is chosen.
+    /// Rack that the member is in, which assignors may take into account.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub rack_id: Option<Cow<'a, str>>,
     /// How long members may take to rejoin the group or to give up partitions.
+    ///
+    /// Versions 0 to 1. Default: `-1`.
     pub rebalance_timeout_ms: i32,
+    /// Names of the topics that the member subscribes to; null if they have not changed.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub subscribed_topic_names: Option<Vec<Cow<'a, str>>>,
     /// Regular expression (RE2) that names of subscribed topics match; null if it has not changed.
+    ///
+    /// Version 1, nullable. Other versions refuse any value but the default. Default: `None`.
     pub subscribed_topic_regex: Option<Cow<'a, str>>,
     /// Name of the assignor that the member prefers; null for the group's default.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub server_assignor: Option<Cow<'a, str>>,
+    /// The partitions that the member holds; null if they have not changed.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub topic_partitions: Option<Vec<TopicPartitions<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -136,7 +160,13 @@ impl Request for ConsumerGroupHeartbeatRequest<'_> {
 /// A struct within [`ConsumerGroupHeartbeatRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicPartitions<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_id: Uuid,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,15 +7,32 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupHeartbeatResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 1.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// Id of the member within its group.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub member_id: Option<Cow<'a, str>>,
     /// Epoch of the member; the coordinator refuses requests with an older one.
+    ///
+    /// Versions 0 to 1.
     pub member_epoch: i32,
+    /// How long the member is to wait between heartbeats, in ms.
+    ///
+    /// Versions 0 to 1.
     pub heartbeat_interval_ms: i32,
+    /// The partitions that the member may now read; null if they have not changed.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub assignment: Option<Assignment<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -125,6 +142,9 @@ impl Response for ConsumerGroupHeartbeatResponse<'_> {
 /// A struct within [`ConsumerGroupHeartbeatResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Assignment<'a> {
+    /// The assigned partitions, by topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_partitions: Vec<TopicPartitions<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -179,7 +199,13 @@ impl<'a> Assignment<'a> {
 /// A struct within [`ConsumerGroupHeartbeatResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicPartitions<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_id: Uuid,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Key of a coordinator's record: what a member of a consumer group said of itself.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupMemberMetadataKey<'a> {
+    /// Id of the group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
+    /// Id of the member within its group.
+    ///
+    /// Version 0.
     pub member_id: Cow<'a, str>,
 }
 

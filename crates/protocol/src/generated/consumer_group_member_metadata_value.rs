@@ -7,18 +7,40 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupMemberMetadataValue<'a> {
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub instance_id: Option<Cow<'a, str>>,
-    /// Rack that the client is in, from which a near replica is chosen.
+    /// Rack that the member is in, which assignors may take into account.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub rack_id: Option<Cow<'a, str>>,
+    /// `client.id` of the member.
+    ///
+    /// Version 0.
     pub client_id: Cow<'a, str>,
+    /// Address that the member connects from, such as `/10.0.0.1`.
+    ///
+    /// Version 0.
     pub client_host: Cow<'a, str>,
+    /// Names of the topics that the member subscribes to.
+    ///
+    /// Version 0.
     pub subscribed_topic_names: Vec<Cow<'a, str>>,
     /// Regular expression (RE2) that names of subscribed topics match, or null.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub subscribed_topic_regex: Option<Cow<'a, str>>,
     /// How long members may take to rejoin the group or to give up partitions.
+    ///
+    /// Version 0. Default: `-1`.
     pub rebalance_timeout_ms: i32,
     /// Name of the assignor that the member prefers; null for the group's default.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub server_assignor: Option<Cow<'a, str>>,
+    /// Settings of a member that uses the classic protocol; null for other members.
+    ///
+    /// Version 0, nullable, tagged. Default: `Some` of the struct's default.
     pub classic_member_metadata: Option<ClassicMemberMetadata<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -133,7 +155,13 @@ impl<'a> ConsumerGroupMemberMetadataValue<'a> {
 /// A struct within [`ConsumerGroupMemberMetadataValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ClassicMemberMetadata<'a> {
+    /// Time without a heartbeat after which the member is removed, in ms.
+    ///
+    /// Version 0.
     pub session_timeout_ms: i32,
+    /// The protocols that the member supports, the preferred one first.
+    ///
+    /// Version 0.
     pub supported_protocols: Vec<ClassicProtocol<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -192,7 +220,13 @@ impl<'a> ClassicMemberMetadata<'a> {
 /// A struct within [`ConsumerGroupMemberMetadataValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ClassicProtocol<'a> {
+    /// Name of the protocol; for consumers that of an assignor, such as `range`.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// The member's data for the protocol; consumers use `ConsumerProtocolSubscription`.
+    ///
+    /// Version 0.
     pub metadata: Cow<'a, [u8]>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Key of a coordinator's record: the partitions a consumer group knew of, in early versions of the protocol.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupPartitionMetadataKey<'a> {
+    /// Id of the group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
 }
 

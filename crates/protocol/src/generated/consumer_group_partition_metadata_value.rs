@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: the partitions a consumer group knew of, in early versions of the protocol.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupPartitionMetadataValue<'a> {
+    /// The topics that the group subscribes to.
+    ///
+    /// Version 0.
     pub topics: Vec<TopicMetadata<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -69,9 +72,21 @@ impl<'a> ConsumerGroupPartitionMetadataValue<'a> {
 /// A struct within [`ConsumerGroupPartitionMetadataValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicMetadata<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub topic_name: Cow<'a, str>,
+    /// Number of partitions of the topic.
+    ///
+    /// Version 0.
     pub num_partitions: i32,
+    /// The racks of each partition.
+    ///
+    /// Version 0.
     pub partition_metadata: Vec<PartitionMetadata<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -138,7 +153,13 @@ impl<'a> TopicMetadata<'a> {
 /// A struct within [`ConsumerGroupPartitionMetadataValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionMetadata<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition: i32,
+    /// Racks of the partition's replicas.
+    ///
+    /// Version 0.
     pub racks: Vec<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

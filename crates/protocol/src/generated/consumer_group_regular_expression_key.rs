@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Key of a coordinator's record: the topics that a consumer group's regular expression matches.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupRegularExpressionKey<'a> {
+    /// Id of the group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
+    /// The regular expression (RE2) that members subscribe to.
+    ///
+    /// Version 0.
     pub regular_expression: Cow<'a, str>,
 }
 

@@ -6,8 +6,17 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: the topics that a consumer group's regular expression matches.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupRegularExpressionValue<'a> {
+    /// Names of the topics that match.
+    ///
+    /// Version 0.
     pub topics: Vec<Cow<'a, str>>,
+    /// Offset in the metadata log at which the expression was matched.
+    ///
+    /// Version 0.
     pub version: i64,
+    /// When the expression was last matched against the topics, in ms since 1970.
+    ///
+    /// Version 0.
     pub timestamp: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

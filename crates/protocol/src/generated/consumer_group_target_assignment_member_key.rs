@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Key of a coordinator's record: the partitions a consumer group's member is to have.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupTargetAssignmentMemberKey<'a> {
+    /// Id of the group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
+    /// Id of the member within its group.
+    ///
+    /// Version 0.
     pub member_id: Cow<'a, str>,
 }
 

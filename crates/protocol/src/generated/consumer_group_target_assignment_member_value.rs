@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: the partitions a consumer group's member is to have.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupTargetAssignmentMemberValue<'a> {
+    /// The assigned partitions, by topic.
+    ///
+    /// Version 0.
     pub topic_partitions: Vec<TopicPartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -69,7 +72,13 @@ impl<'a> ConsumerGroupTargetAssignmentMemberValue<'a> {
 /// A struct within [`ConsumerGroupTargetAssignmentMemberValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicPartition<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// Indexes of the partitions.
+    ///
+    /// Version 0.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

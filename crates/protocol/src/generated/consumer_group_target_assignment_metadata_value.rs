@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: the epoch of a consumer group's target assignment.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerGroupTargetAssignmentMetadataValue<'a> {
+    /// The group epoch for which the target assignment was computed.
+    ///
+    /// Version 0.
     pub assignment_epoch: i32,
+    /// When the target assignment was computed, in ms since 1970; 0 if unknown.
+    ///
+    /// Version 0, tagged.
     pub assignment_timestamp: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,8 +6,13 @@ use super::super::prelude::*;
 /// The assignment of a member of a classic consumer group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerProtocolAssignment<'a> {
+    /// The partitions that the member may read.
+    ///
+    /// Versions 0 to 3.
     pub assigned_partitions: Vec<TopicPartition<'a>>,
     /// Data of the assignor, which the coordinator passes on unread.
+    ///
+    /// Versions 0 to 3, nullable. Default: `None`.
     pub user_data: Option<Cow<'a, [u8]>>,
 }
 
@@ -65,7 +70,13 @@ impl<'a> ConsumerProtocolAssignment<'a> {
 /// A struct within [`ConsumerProtocolAssignment`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicPartition<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 3.
     pub topic: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 0 to 3.
     pub partitions: Vec<i32>,
 }
 

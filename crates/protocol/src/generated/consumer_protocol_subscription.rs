@@ -6,12 +6,25 @@ use super::super::prelude::*;
 /// The subscribed topics and owned partitions of a member of a classic consumer group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerProtocolSubscription<'a> {
+    /// Names of the topics that the member subscribes to.
+    ///
+    /// Versions 0 to 3.
     pub topics: Vec<Cow<'a, str>>,
     /// Data of the assignor, which the coordinator passes on unread.
+    ///
+    /// Versions 0 to 3, nullable. Default: `None`.
     pub user_data: Option<Cow<'a, [u8]>>,
+    /// The partitions that the member still holds from its last assignment.
+    ///
+    /// Versions 1 to 3. Other versions leave it out.
     pub owned_partitions: Vec<TopicPartition<'a>>,
+    /// Generation in which the member got `owned_partitions`, or -1.
+    ///
+    /// Versions 2 to 3. Other versions leave it out. Default: `-1`.
     pub generation_id: i32,
-    /// Rack that the client is in, from which a near replica is chosen.
+    /// Rack that the member is in, which assignors may take into account.
+    ///
+    /// Version 3, nullable. Other versions leave it out. Default: `None`.
     pub rack_id: Option<Cow<'a, str>>,
 }
 
@@ -81,7 +94,13 @@ impl<'a> ConsumerProtocolSubscription<'a> {
 /// A struct within [`ConsumerProtocolSubscription`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicPartition<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 1 to 3.
     pub topic: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 1 to 3.
     pub partitions: Vec<i32>,
 }
 

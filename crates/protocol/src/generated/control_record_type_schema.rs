@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Key of a control record: which kind it is.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ControlRecordTypeSchema {
+    /// Kind of the record: 0 abort, 1 commit, 2 leader change, 3 snapshot header, 4 snapshot footer, 5 `kraft.version`, 6 voters.
+    ///
+    /// Version 0.
     pub type_: i16,
 }
 

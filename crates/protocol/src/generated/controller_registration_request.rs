@@ -6,12 +6,25 @@ use super::super::prelude::*;
 /// Registers a controller with its endpoints and features.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ControllerRegistrationRequest<'a> {
+    /// Node id of the controller.
+    ///
+    /// Version 0.
     pub controller_id: i32,
     /// Random id that the process chooses at every start.
+    ///
+    /// Version 0.
     pub incarnation_id: Uuid,
     /// Used only while a cluster migrates from ZooKeeper.
+    ///
+    /// Version 0.
     pub zk_migration_ready: bool,
+    /// The node's listeners.
+    ///
+    /// Version 0.
     pub listeners: Vec<Listener<'a>>,
+    /// The features that the node supports, each with its levels.
+    ///
+    /// Version 0.
     pub features: Vec<Feature<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -105,9 +118,21 @@ impl Request for ControllerRegistrationRequest<'_> {
 /// A struct within [`ControllerRegistrationRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listener<'a> {
+    /// Name of the listener, such as `CONTROLLER`.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// Host name or IP address.
+    ///
+    /// Version 0.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Version 0.
     pub port: u16,
+    /// Security of the listener: 0 `PLAINTEXT`, 1 `SSL`, 2 `SASL_PLAINTEXT`, 3 `SASL_SSL`.
+    ///
+    /// Version 0.
     pub security_protocol: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -174,8 +199,17 @@ impl<'a> Listener<'a> {
 /// A struct within [`ControllerRegistrationRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Feature<'a> {
+    /// Name of the feature, such as `metadata.version`.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// Lowest level of the feature that the node supports.
+    ///
+    /// Version 0.
     pub min_supported_version: i16,
+    /// Highest level of the feature that the node supports.
+    ///
+    /// Version 0.
     pub max_supported_version: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

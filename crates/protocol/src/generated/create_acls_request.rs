@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Creates ACLs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreateAclsRequest<'a> {
+    /// The ACLs to create.
+    ///
+    /// Versions 1 to 3.
     pub creations: Vec<AclCreation<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -83,13 +86,33 @@ impl Request for CreateAclsRequest<'_> {
 /// A struct within [`CreateAclsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AclCreation<'a> {
+    /// Type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional id, 6 delegation token, 7 user.
+    ///
+    /// Versions 1 to 3.
     pub resource_type: i8,
+    /// Name of the resource, or a prefix of names; `*` for all resources of the type.
+    ///
+    /// Versions 1 to 3.
     pub resource_name: Cow<'a, str>,
+    /// How the name is compared with resources: 3 literally, 4 as a prefix.
+    ///
+    /// Versions 1 to 3. Default: `3`.
     pub resource_pattern_type: i8,
+    /// Principal that the ACL applies to, such as `User:alice`; `User:*` for all.
+    ///
+    /// Versions 1 to 3.
     pub principal: Cow<'a, str>,
+    /// IP address of the clients that the ACL applies to; `*` for all.
+    ///
+    /// Versions 1 to 3.
     pub host: Cow<'a, str>,
+    /// The operation: 2 all, 3 read, 4 write, 5 create, 6 delete, 7 alter, 8 describe, 9 cluster action, 10 describe configs, 11 alter configs, 12 idempotent write, 13 create tokens, 14 describe tokens, 15 two-phase commit.
+    ///
+    /// Versions 1 to 3.
     pub operation: i8,
     /// Whether the ACL denies (2) or allows (3) the operation.
+    ///
+    /// Versions 1 to 3.
     pub permission_type: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreateAclsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 3.
     pub throttle_time_ms: i32,
+    /// The result for each ACL, in the order of the request.
+    ///
+    /// Versions 1 to 3.
     pub results: Vec<AclCreationResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -99,9 +104,13 @@ impl Response for CreateAclsResponse<'_> {
 /// A struct within [`CreateAclsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AclCreationResult<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 3.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 1 to 3, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

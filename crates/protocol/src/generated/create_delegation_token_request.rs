@@ -6,9 +6,21 @@ use super::super::prelude::*;
 /// Creates a delegation token.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreateDelegationTokenRequest<'a> {
+    /// Kind of the principal that is to own the token, such as `User`; null or empty for the sender.
+    ///
+    /// Version 3, nullable. Other versions refuse any value but the default. Default: empty, not `None`.
     pub owner_principal_type: Option<Cow<'a, str>>,
+    /// Name of the principal that is to own the token; null or empty for the sender.
+    ///
+    /// Version 3, nullable. Other versions refuse any value but the default. Default: empty, not `None`.
     pub owner_principal_name: Option<Cow<'a, str>>,
+    /// The principals that may renew the token besides its owner.
+    ///
+    /// Versions 1 to 3.
     pub renewers: Vec<CreatableRenewers<'a>>,
+    /// Time after which the token cannot be renewed any further, in ms; -1 for the broker's limit.
+    ///
+    /// Versions 1 to 3.
     pub max_lifetime_ms: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -103,7 +115,12 @@ impl Request for CreateDelegationTokenRequest<'_> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreatableRenewers<'a> {
     /// Kind of the principal, such as `User`.
+    ///
+    /// Versions 1 to 3.
     pub principal_type: Cow<'a, str>,
+    /// Name of the principal that may renew the token.
+    ///
+    /// Versions 1 to 3.
     pub principal_name: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,20 +6,49 @@ use super::super::prelude::*;
 /// Answer to `CreateDelegationToken`: the token and its secret.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreateDelegationTokenResponse<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 3.
     pub error_code: ErrorCode,
     /// Kind of the principal, such as `User`.
+    ///
+    /// Versions 1 to 3.
     pub principal_type: Cow<'a, str>,
+    /// Name of the principal that owns the token.
+    ///
+    /// Versions 1 to 3.
     pub principal_name: Cow<'a, str>,
+    /// Kind of the principal that asked for the token, such as `User`.
+    ///
+    /// Version 3. Other versions refuse any value but the default.
     pub token_requester_principal_type: Cow<'a, str>,
+    /// Name of the principal that asked for the token.
+    ///
+    /// Version 3. Other versions refuse any value but the default.
     pub token_requester_principal_name: Cow<'a, str>,
+    /// When the token was created, in ms since 1970.
+    ///
+    /// Versions 1 to 3.
     pub issue_timestamp_ms: i64,
+    /// When the token expires unless it is renewed, in ms since 1970.
+    ///
+    /// Versions 1 to 3.
     pub expiry_timestamp_ms: i64,
+    /// Time beyond which the token cannot be renewed, in ms since 1970.
+    ///
+    /// Versions 1 to 3.
     pub max_timestamp_ms: i64,
+    /// Id of the token, which is the user name for logging in with it.
+    ///
+    /// Versions 1 to 3.
     pub token_id: Cow<'a, str>,
     /// The secret of the token.
+    ///
+    /// Versions 1 to 3.
     pub hmac: Cow<'a, [u8]>,
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 3.
     pub throttle_time_ms: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

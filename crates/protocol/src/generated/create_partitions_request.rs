@@ -6,10 +6,17 @@ use super::super::prelude::*;
 /// Adds partitions to topics.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreatePartitionsRequest<'a> {
+    /// The topics that get more partitions.
+    ///
+    /// Versions 0 to 3.
     pub topics: Vec<CreatePartitionsTopic<'a>>,
     /// How long the broker may wait before it responds.
+    ///
+    /// Versions 0 to 3.
     pub timeout_ms: i32,
     /// Whether the request is only checked and changes nothing.
+    ///
+    /// Versions 0 to 3.
     pub validate_only: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -95,8 +102,17 @@ impl Request for CreatePartitionsRequest<'_> {
 /// A struct within [`CreatePartitionsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreatePartitionsTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 3.
     pub name: Cow<'a, str>,
+    /// Number of partitions that the topic is to have, including the existing ones.
+    ///
+    /// Versions 0 to 3.
     pub count: i32,
+    /// The replicas of each new partition; null lets the controller choose.
+    ///
+    /// Versions 0 to 3, nullable. Default: empty, not `None`.
     pub assignments: Option<Vec<CreatePartitionsAssignment<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -159,6 +175,9 @@ impl<'a> CreatePartitionsTopic<'a> {
 /// A struct within [`CreatePartitionsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreatePartitionsAssignment<'a> {
+    /// Node ids of the partition's replicas, the preferred leader first.
+    ///
+    /// Versions 0 to 3.
     pub broker_ids: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreatePartitionsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 3.
     pub throttle_time_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 3.
     pub results: Vec<CreatePartitionsTopicResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -99,10 +104,17 @@ impl Response for CreatePartitionsResponse<'_> {
 /// A struct within [`CreatePartitionsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreatePartitionsTopicResult<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 3.
     pub name: Cow<'a, str>,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 3.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 3, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,10 +6,17 @@ use super::super::prelude::*;
 /// Creates topics, or only checks whether they could be.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreateTopicsRequest<'a> {
+    /// The topics to create.
+    ///
+    /// Versions 2 to 7.
     pub topics: Vec<CreatableTopic<'a>>,
     /// How long the broker may wait before it responds.
+    ///
+    /// Versions 2 to 7. Default: `60000`.
     pub timeout_ms: i32,
     /// Whether the request is only checked and changes nothing.
+    ///
+    /// Versions 2 to 7.
     pub validate_only: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -95,12 +102,25 @@ impl Request for CreateTopicsRequest<'_> {
 /// A struct within [`CreateTopicsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreatableTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 2 to 7.
     pub name: Cow<'a, str>,
     /// Number of partitions; -1 for the broker's default.
+    ///
+    /// Versions 2 to 7.
     pub num_partitions: i32,
     /// Replicas of each partition; -1 for the broker's default.
+    ///
+    /// Versions 2 to 7.
     pub replication_factor: i16,
+    /// The replicas of each partition; empty lets the controller choose. If it has entries, `num_partitions` and `replication_factor` must be -1.
+    ///
+    /// Versions 2 to 7.
     pub assignments: Vec<CreatableReplicaAssignment<'a>>,
+    /// Settings in which the topic differs from the defaults.
+    ///
+    /// Versions 2 to 7.
     pub configs: Vec<CreatableTopicConfig<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -171,7 +191,13 @@ impl<'a> CreatableTopic<'a> {
 /// A struct within [`CreateTopicsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreatableReplicaAssignment<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 2 to 7.
     pub partition_index: i32,
+    /// Node ids of the partition's replicas, the preferred leader first.
+    ///
+    /// Versions 2 to 7.
     pub broker_ids: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -230,7 +256,13 @@ impl<'a> CreatableReplicaAssignment<'a> {
 /// A struct within [`CreateTopicsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreatableTopicConfig<'a> {
+    /// Name of the setting.
+    ///
+    /// Versions 2 to 7.
     pub name: Cow<'a, str>,
+    /// Value of the setting.
+    ///
+    /// Versions 2 to 7, nullable. Default: empty, not `None`.
     pub value: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

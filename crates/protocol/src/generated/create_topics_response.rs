@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreateTopicsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 2 to 7.
     pub throttle_time_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Versions 2 to 7.
     pub topics: Vec<CreatableTopicResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -99,15 +104,37 @@ impl Response for CreateTopicsResponse<'_> {
 /// A struct within [`CreateTopicsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreatableTopicResult<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 2 to 7.
     pub name: Cow<'a, str>,
+    /// Id of the topic, or zero if it is unknown.
+    ///
+    /// Version 7. Other versions leave it out.
     pub topic_id: Uuid,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 2 to 7.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 2 to 7, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// Error code that says why the topic's settings are not returned; 0 if they are.
+    ///
+    /// Versions 5 to 7, tagged. Other versions leave it out.
     pub topic_config_error_code: i16,
+    /// Number of partitions of the new topic, or -1 if it cannot be returned.
+    ///
+    /// Versions 5 to 7. Other versions leave it out. Default: `-1`.
     pub num_partitions: i32,
+    /// Replicas of each partition of the new topic, or -1 if the number cannot be returned.
+    ///
+    /// Versions 5 to 7. Other versions leave it out. Default: `-1`.
     pub replication_factor: i16,
+    /// All settings of the new topic; null or empty if they cannot be returned.
+    ///
+    /// Versions 5 to 7, nullable. Other versions leave it out. Default: empty, not `None`.
     pub configs: Option<Vec<CreatableTopicConfigs<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -208,13 +235,25 @@ impl<'a> CreatableTopicResult<'a> {
 /// A struct within [`CreateTopicsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreatableTopicConfigs<'a> {
+    /// Name of the setting.
+    ///
+    /// Versions 5 to 7.
     pub name: Cow<'a, str>,
+    /// Value of the setting; null if it is unset or a secret.
+    ///
+    /// Versions 5 to 7, nullable. Default: empty, not `None`.
     pub value: Option<Cow<'a, str>>,
     /// Whether the value can be changed only by a restart of the broker.
+    ///
+    /// Versions 5 to 7.
     pub read_only: bool,
     /// Where the value was set: 1 topic, 2 broker, 3 default of all brokers, 4 broker's file, 5 nowhere (it is Kafka's default), 6 logger, 7 client metrics, 8 group.
+    ///
+    /// Versions 5 to 7. Default: `-1`.
     pub config_source: i8,
     /// Whether the value is a secret and therefore null.
+    ///
+    /// Versions 5 to 7.
     pub is_sensitive: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,8 +6,17 @@ use super::super::prelude::*;
 /// A principal, as a broker forwards it to the controller.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DefaultPrincipalData<'a> {
+    /// Kind of the principal, such as `User`.
+    ///
+    /// Version 0.
     pub type_: Cow<'a, str>,
+    /// Name of the principal, without its type.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// Whether the client logged in with a delegation token.
+    ///
+    /// Version 0.
     pub token_authenticated: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

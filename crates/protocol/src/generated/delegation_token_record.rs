@@ -6,12 +6,33 @@ use super::super::prelude::*;
 /// A delegation token exists, or changed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DelegationTokenRecord<'a> {
+    /// Principal that the token authenticates, such as `User:alice`.
+    ///
+    /// Version 0.
     pub owner: Cow<'a, str>,
+    /// Principal that asked for the token, such as `User:alice`.
+    ///
+    /// Version 0.
     pub requester: Cow<'a, str>,
+    /// The principals that may renew the token besides its owner.
+    ///
+    /// Version 0.
     pub renewers: Vec<Cow<'a, str>>,
+    /// When the token was created, in ms since 1970.
+    ///
+    /// Version 0.
     pub issue_timestamp: i64,
+    /// Time beyond which the token cannot be renewed, in ms since 1970.
+    ///
+    /// Version 0.
     pub max_timestamp: i64,
+    /// When the token expires unless it is renewed, in ms since 1970.
+    ///
+    /// Version 0.
     pub expiration_timestamp: i64,
+    /// Id of the token, which is the user name for logging in with it.
+    ///
+    /// Version 0.
     pub token_id: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteAclsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 3.
     pub throttle_time_ms: i32,
+    /// The result for each filter, in the order of the request.
+    ///
+    /// Versions 1 to 3.
     pub filter_results: Vec<DeleteAclsFilterResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -102,10 +107,17 @@ impl Response for DeleteAclsResponse<'_> {
 /// A struct within [`DeleteAclsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteAclsFilterResult<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 3.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 1 to 3, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// The ACLs that matched, each with the result of its deletion.
+    ///
+    /// Versions 1 to 3.
     pub matching_acls: Vec<DeleteAclsMatchingAcl<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -168,18 +180,41 @@ impl<'a> DeleteAclsFilterResult<'a> {
 /// A struct within [`DeleteAclsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteAclsMatchingAcl<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 3.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 1 to 3, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// Type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional id, 6 delegation token, 7 user.
+    ///
+    /// Versions 1 to 3.
     pub resource_type: i8,
+    /// Name of the resource, or a prefix of names; `*` for all resources of the type.
+    ///
+    /// Versions 1 to 3.
     pub resource_name: Cow<'a, str>,
     /// How the name is compared with resources: 3 literally, 4 as a prefix.
+    ///
+    /// Versions 1 to 3. Default: `3`.
     pub pattern_type: i8,
+    /// Principal that the ACL applies to, such as `User:alice`; `User:*` for all.
+    ///
+    /// Versions 1 to 3.
     pub principal: Cow<'a, str>,
+    /// IP address of the clients that the ACL applies to; `*` for all.
+    ///
+    /// Versions 1 to 3.
     pub host: Cow<'a, str>,
+    /// The operation: 2 all, 3 read, 4 write, 5 create, 6 delete, 7 alter, 8 describe, 9 cluster action, 10 describe configs, 11 alter configs, 12 idempotent write, 13 create tokens, 14 describe tokens, 15 two-phase commit.
+    ///
+    /// Versions 1 to 3.
     pub operation: i8,
     /// Whether the ACL denies (2) or allows (3) the operation.
+    ///
+    /// Versions 1 to 3.
     pub permission_type: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

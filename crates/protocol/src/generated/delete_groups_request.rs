@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Deletes groups that have no members.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteGroupsRequest<'a> {
+    /// Ids of the groups to delete.
+    ///
+    /// Versions 0 to 3.
     pub groups_names: Vec<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteGroupsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 3.
     pub throttle_time_ms: i32,
+    /// The result for each group.
+    ///
+    /// Versions 0 to 3.
     pub results: Vec<DeletableGroupResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -99,10 +104,17 @@ impl Response for DeleteGroupsResponse<'_> {
 /// A struct within [`DeleteGroupsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeletableGroupResult<'a> {
+    /// Id of the group.
+    ///
+    /// Versions 0 to 3.
     pub group_id: Cow<'a, str>,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 3.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 3, nullable. Other versions leave it out. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

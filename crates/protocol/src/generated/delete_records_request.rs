@@ -6,8 +6,13 @@ use super::super::prelude::*;
 /// Moves the log start of partitions up, so that older records are gone.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteRecordsRequest<'a> {
+    /// The partitions that the request is about, by topic.
+    ///
+    /// Versions 0 to 2.
     pub topics: Vec<DeleteRecordsTopic<'a>>,
     /// How long the broker may wait before it responds.
+    ///
+    /// Versions 0 to 2.
     pub timeout_ms: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -89,7 +94,13 @@ impl Request for DeleteRecordsRequest<'_> {
 /// A struct within [`DeleteRecordsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteRecordsTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 2.
     pub name: Cow<'a, str>,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Versions 0 to 2.
     pub partitions: Vec<DeleteRecordsPartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -148,8 +159,13 @@ impl<'a> DeleteRecordsTopic<'a> {
 /// A struct within [`DeleteRecordsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteRecordsPartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 2.
     pub partition_index: i32,
     /// The first offset to keep; -1 to delete up to the high watermark.
+    ///
+    /// Versions 0 to 2.
     pub offset: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

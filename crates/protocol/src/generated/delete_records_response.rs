@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteRecordsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 2.
     pub throttle_time_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 2.
     pub topics: Vec<DeleteRecordsTopicResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -101,7 +106,13 @@ impl Response for DeleteRecordsResponse<'_> {
 /// A struct within [`DeleteRecordsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteRecordsTopicResult<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 2.
     pub name: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Versions 0 to 2.
     pub partitions: Vec<DeleteRecordsPartitionResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -160,10 +171,17 @@ impl<'a> DeleteRecordsTopicResult<'a> {
 /// A struct within [`DeleteRecordsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteRecordsPartitionResult<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 2.
     pub partition_index: i32,
     /// First offset that still exists.
+    ///
+    /// Versions 0 to 2.
     pub low_watermark: i64,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 2.
     pub error_code: ErrorCode,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Deletes the offsets of a share group for topics.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteShareGroupOffsetsRequest<'a> {
+    /// Id of the share group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
+    /// The topics whose offsets are deleted.
+    ///
+    /// Version 0.
     pub topics: Vec<DeleteShareGroupOffsetsRequestTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -88,6 +94,9 @@ impl Request for DeleteShareGroupOffsetsRequest<'_> {
 /// A struct within [`DeleteShareGroupOffsetsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteShareGroupOffsetsRequestTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub topic_name: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,11 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteShareGroupOffsetsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Version 0.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// The results, by topic.
+    ///
+    /// Version 0.
     pub responses: Vec<DeleteShareGroupOffsetsResponseTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -112,11 +121,21 @@ impl Response for DeleteShareGroupOffsetsResponse<'_> {
 /// A struct within [`DeleteShareGroupOffsetsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteShareGroupOffsetsResponseTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub topic_name: Cow<'a, str>,
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

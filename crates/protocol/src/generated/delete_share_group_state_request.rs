@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Deletes the state of share partitions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteShareGroupStateRequest<'a> {
+    /// Id of the share group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
+    /// The partitions that the request is about, by topic.
+    ///
+    /// Version 0.
     pub topics: Vec<DeleteStateData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -88,7 +94,13 @@ impl Request for DeleteShareGroupStateRequest<'_> {
 /// A struct within [`DeleteShareGroupStateRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteStateData<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Version 0.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -147,6 +159,9 @@ impl<'a> DeleteStateData<'a> {
 /// A struct within [`DeleteShareGroupStateRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

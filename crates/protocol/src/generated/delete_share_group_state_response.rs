@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Answer to `DeleteShareGroupState`: the result for each partition.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteShareGroupStateResponse<'a> {
+    /// The results, by topic.
+    ///
+    /// Version 0.
     pub results: Vec<DeleteStateResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -91,7 +94,13 @@ impl Response for DeleteShareGroupStateResponse<'_> {
 /// A struct within [`DeleteShareGroupStateResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteStateResult<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Version 0.
     pub partitions: Vec<PartitionResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -150,10 +159,17 @@ impl<'a> DeleteStateResult<'a> {
 /// A struct within [`DeleteShareGroupStateResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionResult<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,9 +6,17 @@ use super::super::prelude::*;
 /// Deletes topics by name or id.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteTopicsRequest<'a> {
+    /// The topics to delete, each by name or by id.
+    ///
+    /// Version 6. Other versions refuse any value but the default.
     pub topics: Vec<DeleteTopicState<'a>>,
+    /// Names of the topics to delete.
+    ///
+    /// Versions 1 to 5. Other versions leave it out.
     pub topic_names: Vec<Cow<'a, str>>,
     /// How long the broker may wait before it responds.
+    ///
+    /// Versions 1 to 6.
     pub timeout_ms: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -96,7 +104,13 @@ impl Request for DeleteTopicsRequest<'_> {
 /// A struct within [`DeleteTopicsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteTopicState<'a> {
+    /// Name of the topic; null to delete by id.
+    ///
+    /// Version 6, nullable. Default: `None`.
     pub name: Option<Cow<'a, str>>,
+    /// Id of the topic; zero to delete by name.
+    ///
+    /// Version 6.
     pub topic_id: Uuid,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

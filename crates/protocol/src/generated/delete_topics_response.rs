@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteTopicsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 6.
     pub throttle_time_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Versions 1 to 6.
     pub responses: Vec<DeletableTopicResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -99,11 +104,21 @@ impl Response for DeleteTopicsResponse<'_> {
 /// A struct within [`DeleteTopicsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeletableTopicResult<'a> {
+    /// Name of the topic; null if the request had an id that is unknown.
+    ///
+    /// Versions 1 to 6, nullable in version 6. Default: empty, not `None`.
     pub name: Option<Cow<'a, str>>,
+    /// Id of the topic, or zero if it is unknown.
+    ///
+    /// Version 6. Other versions leave it out.
     pub topic_id: Uuid,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 6.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 5 to 6, nullable. Other versions leave it out. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,13 +6,33 @@ use super::super::prelude::*;
 /// Asks for the ACLs that match a filter.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeAclsRequest<'a> {
+    /// Resource type that the ACLs must have: 1 any, 2 topic, 3 group, 4 cluster, 5 transactional id, 6 delegation token, 7 user.
+    ///
+    /// Versions 1 to 3.
     pub resource_type_filter: i8,
+    /// Resource name that the ACLs must match; null for any.
+    ///
+    /// Versions 1 to 3, nullable. Default: empty, not `None`.
     pub resource_name_filter: Option<Cow<'a, str>>,
+    /// Which ACLs the name selects: 1 those with this name, 2 all that apply to a resource of this name, 3 literal ones with this name, 4 prefixed ones with this name.
+    ///
+    /// Versions 1 to 3. Default: `3`.
     pub pattern_type_filter: i8,
+    /// Principal that the ACLs must name; null for any.
+    ///
+    /// Versions 1 to 3, nullable. Default: empty, not `None`.
     pub principal_filter: Option<Cow<'a, str>>,
+    /// Host that the ACLs must name; null for any.
+    ///
+    /// Versions 1 to 3, nullable. Default: empty, not `None`.
     pub host_filter: Option<Cow<'a, str>>,
+    /// Operation that the ACLs must name, numbered as in `CreateAclsRequest`; 1 for any.
+    ///
+    /// Versions 1 to 3.
     pub operation: i8,
     /// Whether the ACL denies (2) or allows (3) the operation.
+    ///
+    /// Versions 1 to 3.
     pub permission_type: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

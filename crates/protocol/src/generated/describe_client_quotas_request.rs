@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Asks for the quotas that match a filter.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeClientQuotasRequest<'a> {
+    /// Conditions that an entity must all meet.
+    ///
+    /// Versions 0 to 1.
     pub components: Vec<ComponentData<'a>>,
+    /// Whether to leave out entities that have parts of other types than those in `components`.
+    ///
+    /// Versions 0 to 1.
     pub strict: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -89,8 +95,16 @@ impl Request for DescribeClientQuotasRequest<'_> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct ComponentData<'a> {
     /// The entity type of the quota: `user`, `client-id` or `ip`.
+    ///
+    /// Versions 0 to 1.
     pub entity_type: Cow<'a, str>,
+    /// Which entities of the type match: 0 the one named in `match`, 1 the default, 2 any that has this type.
+    ///
+    /// Versions 0 to 1.
     pub match_type: i8,
+    /// Name that the entity must have if `match_type` is 0, else null.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub match_: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

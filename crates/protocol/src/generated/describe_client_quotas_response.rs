@@ -7,11 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeClientQuotasResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 1.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// The entities that match, with their quotas; null after an error.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub entries: Option<Vec<EntryData<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -109,7 +118,13 @@ impl Response for DescribeClientQuotasResponse<'_> {
 /// A struct within [`DescribeClientQuotasResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct EntryData<'a> {
+    /// The parts that together identify whom the quota applies to, such as a user and a client id.
+    ///
+    /// Versions 0 to 1.
     pub entity: Vec<EntityData<'a>>,
+    /// The entity's quotas.
+    ///
+    /// Versions 0 to 1.
     pub values: Vec<ValueData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -169,7 +184,12 @@ impl<'a> EntryData<'a> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct EntityData<'a> {
     /// The entity type of the quota: `user`, `client-id` or `ip`.
+    ///
+    /// Versions 0 to 1.
     pub entity_type: Cow<'a, str>,
+    /// The user name, client id or IP address; null for the default of the entity type.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub entity_name: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -228,7 +248,13 @@ impl<'a> EntityData<'a> {
 /// A struct within [`DescribeClientQuotasResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ValueData<'a> {
+    /// Name of the quota, such as `producer_byte_rate`.
+    ///
+    /// Versions 0 to 1.
     pub key: Cow<'a, str>,
+    /// The limit, in the unit of the quota.
+    ///
+    /// Versions 0 to 1.
     pub value: f64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,10 +6,17 @@ use super::super::prelude::*;
 /// Asks for the cluster's id and its brokers or controllers.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeClusterRequest<'a> {
+    /// Whether to return the operations that the client may perform on the cluster.
+    ///
+    /// Versions 0 to 2.
     pub include_cluster_authorized_operations: bool,
     /// The type of the endpoints: 1 brokers, 2 controllers.
+    ///
+    /// Versions 1 to 2. Other versions refuse any value but the default. Default: `1`.
     pub endpoint_type: i8,
     /// Whether to include brokers that are registered but fenced.
+    ///
+    /// Version 2. Other versions refuse any value but the default.
     pub include_fenced_brokers: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

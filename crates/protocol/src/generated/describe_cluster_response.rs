@@ -7,17 +7,36 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeClusterResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 2.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 2.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 2, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// The type of the endpoints: 1 brokers, 2 controllers.
+    ///
+    /// Versions 1 to 2. Other versions refuse any value but the default. Default: `1`.
     pub endpoint_type: i8,
+    /// Id of the cluster.
+    ///
+    /// Versions 0 to 2.
     pub cluster_id: Cow<'a, str>,
+    /// Node id of the active controller if controllers are listed, else of a broker that accepts requests for it; -1 if there is none.
+    ///
+    /// Versions 0 to 2. Default: `-1`.
     pub controller_id: i32,
+    /// The brokers or the controllers, as `endpoint_type` says.
+    ///
+    /// Versions 0 to 2.
     pub brokers: Vec<DescribeClusterBroker<'a>>,
     /// Bit field of the ACL operations that the client may perform; the smallest int32 if it was not requested.
+    ///
+    /// Versions 0 to 2. Default: `-2147483648`.
     pub cluster_authorized_operations: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -133,11 +152,25 @@ impl Response for DescribeClusterResponse<'_> {
 /// A struct within [`DescribeClusterResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeClusterBroker<'a> {
+    /// Id of the node.
+    ///
+    /// Versions 0 to 2.
     pub broker_id: i32,
+    /// Host name or IP address.
+    ///
+    /// Versions 0 to 2.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Versions 0 to 2.
     pub port: i32,
+    /// Rack of the node, or null if it has none.
+    ///
+    /// Versions 0 to 2, nullable. Default: `None`.
     pub rack: Option<Cow<'a, str>>,
     /// Whether the broker is fenced; a fenced broker leads no partition.
+    ///
+    /// Version 2. Other versions refuse any value but the default.
     pub is_fenced: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,8 +6,17 @@ use super::super::prelude::*;
 /// Asks for the configuration of topics, brokers, groups and clients.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeConfigsRequest<'a> {
+    /// The resources whose settings are wanted.
+    ///
+    /// Versions 1 to 4.
     pub resources: Vec<DescribeConfigsResource<'a>>,
+    /// Whether to return all places from which each setting could get its value.
+    ///
+    /// Versions 1 to 4.
     pub include_synonyms: bool,
+    /// Whether to return the description of each setting.
+    ///
+    /// Versions 3 to 4. Other versions refuse any value but the default.
     pub include_documentation: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -95,8 +104,17 @@ impl Request for DescribeConfigsRequest<'_> {
 /// A struct within [`DescribeConfigsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeConfigsResource<'a> {
+    /// Type of the resource: 2 topic, 4 broker, 8 broker's loggers, 16 client metrics, 32 group.
+    ///
+    /// Versions 1 to 4.
     pub resource_type: i8,
+    /// Name of the resource; for a broker its node id, or empty for the default of all brokers.
+    ///
+    /// Versions 1 to 4.
     pub resource_name: Cow<'a, str>,
+    /// Names of the settings to return; null for all.
+    ///
+    /// Versions 1 to 4, nullable. Default: empty, not `None`.
     pub configuration_keys: Option<Vec<Cow<'a, str>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

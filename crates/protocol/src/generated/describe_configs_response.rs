@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeConfigsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 4.
     pub throttle_time_ms: i32,
+    /// The result for each resource.
+    ///
+    /// Versions 1 to 4.
     pub results: Vec<DescribeConfigsResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -99,12 +104,25 @@ impl Response for DescribeConfigsResponse<'_> {
 /// A struct within [`DescribeConfigsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeConfigsResult<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 4.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 1 to 4, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// Type of the resource: 2 topic, 4 broker, 8 broker's loggers, 16 client metrics, 32 group.
+    ///
+    /// Versions 1 to 4.
     pub resource_type: i8,
+    /// Name of the resource; for a broker its node id, or empty for the default of all brokers.
+    ///
+    /// Versions 1 to 4.
     pub resource_name: Cow<'a, str>,
+    /// The settings of the resource.
+    ///
+    /// Versions 1 to 4.
     pub configs: Vec<DescribeConfigsResourceResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -175,16 +193,37 @@ impl<'a> DescribeConfigsResult<'a> {
 /// A struct within [`DescribeConfigsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeConfigsResourceResult<'a> {
+    /// Name of the setting.
+    ///
+    /// Versions 1 to 4.
     pub name: Cow<'a, str>,
+    /// Value of the setting; null if it is unset or a secret.
+    ///
+    /// Versions 1 to 4, nullable. Default: empty, not `None`.
     pub value: Option<Cow<'a, str>>,
     /// Whether the value can be changed only by a restart of the broker.
+    ///
+    /// Versions 1 to 4.
     pub read_only: bool,
     /// Where the value was set: 1 topic, 2 broker, 3 default of all brokers, 4 broker's file, 5 nowhere (it is Kafka's default), 6 logger, 7 client metrics, 8 group.
+    ///
+    /// Versions 1 to 4. Default: `-1`.
     pub config_source: i8,
     /// Whether the value is a secret and therefore null.
+    ///
+    /// Versions 1 to 4.
     pub is_sensitive: bool,
+    /// The places that set a value, the one that takes precedence first; empty unless they were requested.
+    ///
+    /// Versions 1 to 4.
     pub synonyms: Vec<DescribeConfigsSynonym<'a>>,
+    /// Type of the value: 0 unknown, 1 boolean, 2 string, 3 int, 4 short, 5 long, 6 double, 7 list, 8 class, 9 password.
+    ///
+    /// Versions 3 to 4. Other versions leave it out.
     pub config_type: i8,
+    /// Description of the setting; null unless it was requested.
+    ///
+    /// Versions 3 to 4, nullable. Other versions leave it out. Default: empty, not `None`.
     pub documentation: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -267,8 +306,17 @@ impl<'a> DescribeConfigsResourceResult<'a> {
 /// A struct within [`DescribeConfigsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeConfigsSynonym<'a> {
+    /// Name of the setting in that place, such as `log.retention.ms` for a topic's `retention.ms`.
+    ///
+    /// Versions 1 to 4.
     pub name: Cow<'a, str>,
+    /// Value of the setting; null if it is unset or a secret.
+    ///
+    /// Versions 1 to 4, nullable. Default: empty, not `None`.
     pub value: Option<Cow<'a, str>>,
+    /// The place of this value, numbered as in `config_source`.
+    ///
+    /// Versions 1 to 4.
     pub source: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Asks for the delegation tokens of owners.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeDelegationTokenRequest<'a> {
+    /// The owners whose tokens are wanted; null for all.
+    ///
+    /// Versions 1 to 3, nullable. Default: empty, not `None`.
     pub owners: Option<Vec<DescribeDelegationTokenOwner<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -84,7 +87,12 @@ impl Request for DescribeDelegationTokenRequest<'_> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeDelegationTokenOwner<'a> {
     /// Kind of the principal, such as `User`.
+    ///
+    /// Versions 1 to 3.
     pub principal_type: Cow<'a, str>,
+    /// Name of the principal that owns the token.
+    ///
+    /// Versions 1 to 3.
     pub principal_name: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

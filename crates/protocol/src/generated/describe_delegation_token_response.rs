@@ -6,10 +6,17 @@ use super::super::prelude::*;
 /// Answer to `DescribeDelegationToken`: the tokens, without those the asker may not see.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeDelegationTokenResponse<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 3.
     pub error_code: ErrorCode,
+    /// The tokens that the client may see.
+    ///
+    /// Versions 1 to 3.
     pub tokens: Vec<DescribedDelegationToken<'a>>,
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 3.
     pub throttle_time_ms: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -104,16 +111,44 @@ impl Response for DescribeDelegationTokenResponse<'_> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribedDelegationToken<'a> {
     /// Kind of the principal, such as `User`.
+    ///
+    /// Versions 1 to 3.
     pub principal_type: Cow<'a, str>,
+    /// Name of the principal that owns the token.
+    ///
+    /// Versions 1 to 3.
     pub principal_name: Cow<'a, str>,
+    /// Kind of the principal that asked for the token, such as `User`.
+    ///
+    /// Version 3. Other versions refuse any value but the default.
     pub token_requester_principal_type: Cow<'a, str>,
+    /// Name of the principal that asked for the token.
+    ///
+    /// Version 3. Other versions refuse any value but the default.
     pub token_requester_principal_name: Cow<'a, str>,
+    /// When the token was created, in ms since 1970.
+    ///
+    /// Versions 1 to 3.
     pub issue_timestamp: i64,
+    /// When the token expires unless it is renewed, in ms since 1970.
+    ///
+    /// Versions 1 to 3.
     pub expiry_timestamp: i64,
+    /// Time beyond which the token cannot be renewed, in ms since 1970.
+    ///
+    /// Versions 1 to 3.
     pub max_timestamp: i64,
+    /// Id of the token, which is the user name for logging in with it.
+    ///
+    /// Versions 1 to 3.
     pub token_id: Cow<'a, str>,
     /// The secret of the token.
+    ///
+    /// Versions 1 to 3.
     pub hmac: Cow<'a, [u8]>,
+    /// The principals that may renew the token besides its owner.
+    ///
+    /// Versions 1 to 3.
     pub renewers: Vec<DescribedDelegationTokenRenewer<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -209,7 +244,12 @@ impl<'a> DescribedDelegationToken<'a> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribedDelegationTokenRenewer<'a> {
     /// Kind of the principal, such as `User`.
+    ///
+    /// Versions 1 to 3.
     pub principal_type: Cow<'a, str>,
+    /// Name of the principal that may renew the token.
+    ///
+    /// Versions 1 to 3.
     pub principal_name: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Asks for state and members of classic groups.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeGroupsRequest<'a> {
+    /// Ids of the groups to describe.
+    ///
+    /// Versions 0 to 6.
     pub groups: Vec<Cow<'a, str>>,
+    /// Whether to return the operations that the client may perform on each group.
+    ///
+    /// Versions 3 to 6. Other versions refuse any value but the default.
     pub include_authorized_operations: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeGroupsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 6. Other versions leave it out.
     pub throttle_time_ms: i32,
+    /// The result for each group.
+    ///
+    /// Versions 0 to 6.
     pub groups: Vec<DescribedGroup<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -99,17 +104,37 @@ impl Response for DescribeGroupsResponse<'_> {
 /// A struct within [`DescribeGroupsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribedGroup<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 6.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 6, nullable. Other versions refuse any value but the default. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// Id of the group.
+    ///
+    /// Versions 0 to 6.
     pub group_id: Cow<'a, str>,
+    /// State of the group, such as `Stable` or `Empty`.
+    ///
+    /// Versions 0 to 6.
     pub group_state: Cow<'a, str>,
     /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
+    ///
+    /// Versions 0 to 6.
     pub protocol_type: Cow<'a, str>,
+    /// Name of the protocol that the group has chosen, such as `range`; empty unless the group is stable.
+    ///
+    /// Versions 0 to 6.
     pub protocol_data: Cow<'a, str>,
+    /// The members of the group.
+    ///
+    /// Versions 0 to 6.
     pub members: Vec<DescribedGroupMember<'a>>,
     /// Bit field of the ACL operations that the client may perform; the smallest int32 if it was not requested.
+    ///
+    /// Versions 3 to 6. Other versions refuse any value but the default. Default: `-2147483648`.
     pub authorized_operations: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -196,12 +221,29 @@ impl<'a> DescribedGroup<'a> {
 /// A struct within [`DescribeGroupsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribedGroupMember<'a> {
+    /// Id of the member within its group.
+    ///
+    /// Versions 0 to 6.
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 4 to 6, nullable. Other versions leave it out. Default: `None`.
     pub group_instance_id: Option<Cow<'a, str>>,
+    /// `client.id` of the member.
+    ///
+    /// Versions 0 to 6.
     pub client_id: Cow<'a, str>,
+    /// Address that the member connects from, such as `/10.0.0.1`.
+    ///
+    /// Versions 0 to 6.
     pub client_host: Cow<'a, str>,
+    /// The member's data for the chosen protocol; consumers use `ConsumerProtocolSubscription`.
+    ///
+    /// Versions 0 to 6.
     pub member_metadata: Cow<'a, [u8]>,
+    /// The member's assignment in the format of the group's protocol type; consumers use `ConsumerProtocolAssignment`.
+    ///
+    /// Versions 0 to 6.
     pub member_assignment: Cow<'a, [u8]>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

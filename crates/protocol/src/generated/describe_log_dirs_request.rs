@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Asks for the log directories of a broker and the replicas in them.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeLogDirsRequest<'a> {
+    /// The partitions to report on, by topic; null for all.
+    ///
+    /// Versions 1 to 5, nullable. Default: empty, not `None`.
     pub topics: Option<Vec<DescribableLogDirTopic<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -83,7 +86,13 @@ impl Request for DescribeLogDirsRequest<'_> {
 /// A struct within [`DescribeLogDirsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribableLogDirTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 1 to 5.
     pub topic: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 1 to 5.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

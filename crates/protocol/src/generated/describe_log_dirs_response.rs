@@ -7,9 +7,16 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeLogDirsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 5.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 3 to 5. Other versions leave it out.
     pub error_code: ErrorCode,
+    /// The result for each log directory.
+    ///
+    /// Versions 1 to 5.
     pub results: Vec<DescribeLogDirsResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -108,14 +115,29 @@ impl Response for DescribeLogDirsResponse<'_> {
 /// A struct within [`DescribeLogDirsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeLogDirsResult<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 5.
     pub error_code: ErrorCode,
+    /// Absolute path of the log directory.
+    ///
+    /// Versions 1 to 5.
     pub log_dir: Cow<'a, str>,
+    /// The replicas in the directory, by topic.
+    ///
+    /// Versions 1 to 5.
     pub topics: Vec<DescribeLogDirsTopic<'a>>,
     /// Size of the volume that the directory is on, or -1 if unknown.
+    ///
+    /// Versions 4 to 5. Other versions leave it out. Default: `-1`.
     pub total_bytes: i64,
     /// Free space of the volume that the directory is on, or -1 if unknown.
+    ///
+    /// Versions 4 to 5. Other versions leave it out. Default: `-1`.
     pub usable_bytes: i64,
+    /// Whether the directory takes no new replicas.
+    ///
+    /// Version 5. Other versions leave it out.
     pub is_cordoned: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -190,7 +212,13 @@ impl<'a> DescribeLogDirsResult<'a> {
 /// A struct within [`DescribeLogDirsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeLogDirsTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 1 to 5.
     pub name: Cow<'a, str>,
+    /// The topic's replicas in the directory.
+    ///
+    /// Versions 1 to 5.
     pub partitions: Vec<DescribeLogDirsPartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -249,11 +277,21 @@ impl<'a> DescribeLogDirsTopic<'a> {
 /// A struct within [`DescribeLogDirsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeLogDirsPartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 1 to 5.
     pub partition_index: i32,
+    /// Size of the replica's segments, in bytes.
+    ///
+    /// Versions 1 to 5.
     pub partition_size: i64,
     /// Number of offsets that the replica is behind: behind the replica that it will replace if it is being moved, else behind the high watermark.
+    ///
+    /// Versions 1 to 5.
     pub offset_lag: i64,
     /// Whether the replica is being moved to this directory from another one.
+    ///
+    /// Versions 1 to 5.
     pub is_future_key: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

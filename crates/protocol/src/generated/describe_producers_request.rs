@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Asks which producers are active in partitions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeProducersRequest<'a> {
+    /// The partitions that the request is about, by topic.
+    ///
+    /// Version 0.
     pub topics: Vec<TopicRequest<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -83,7 +86,13 @@ impl Request for DescribeProducersRequest<'_> {
 /// A struct within [`DescribeProducersRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicRequest<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Version 0.
     pub partition_indexes: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeProducersResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Version 0.
     pub throttle_time_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Version 0.
     pub topics: Vec<TopicResponse<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -101,7 +106,13 @@ impl Response for DescribeProducersResponse<'_> {
 /// A struct within [`DescribeProducersResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicResponse<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Version 0.
     pub partitions: Vec<PartitionResponse<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -160,11 +171,21 @@ impl<'a> TopicResponse<'a> {
 /// A struct within [`DescribeProducersResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionResponse<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// The producers whose state the partition holds.
+    ///
+    /// Version 0.
     pub active_producers: Vec<ProducerState<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -231,13 +252,29 @@ impl<'a> PartitionResponse<'a> {
 /// A struct within [`DescribeProducersResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProducerState<'a> {
+    /// Id of the producer, from `InitProducerId`.
+    ///
+    /// Version 0.
     pub producer_id: i64,
+    /// Epoch of the producer; brokers refuse requests with an older one.
+    ///
+    /// Version 0.
     pub producer_epoch: i32,
+    /// Sequence number of the producer's last record, or -1 if there is none.
+    ///
+    /// Version 0. Default: `-1`.
     pub last_sequence: i32,
+    /// Timestamp of the producer's last write, in ms since 1970, or -1.
+    ///
+    /// Version 0. Default: `-1`.
     pub last_timestamp: i64,
     /// Epoch of the transaction coordinator; partition leaders refuse markers with an older one.
+    ///
+    /// Version 0.
     pub coordinator_epoch: i32,
     /// First offset of the producer's open transaction, or -1 if there is none.
+    ///
+    /// Version 0. Default: `-1`.
     pub current_txn_start_offset: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

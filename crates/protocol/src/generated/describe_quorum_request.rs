@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Asks for the state of the quorum.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeQuorumRequest<'a> {
+    /// The quorum's log, which is partition 0 of `__cluster_metadata`.
+    ///
+    /// Versions 0 to 2.
     pub topics: Vec<TopicData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -83,7 +86,13 @@ impl Request for DescribeQuorumRequest<'_> {
 /// A struct within [`DescribeQuorumRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicData<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 2.
     pub topic_name: Cow<'a, str>,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Versions 0 to 2.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -142,6 +151,9 @@ impl<'a> TopicData<'a> {
 /// A struct within [`DescribeQuorumRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 2.
     pub partition_index: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

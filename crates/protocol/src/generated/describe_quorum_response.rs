@@ -6,11 +6,21 @@ use super::super::prelude::*;
 /// Answer to `DescribeQuorum`: leader, high watermark, voters and observers.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeQuorumResponse<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 2.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 2, nullable. Other versions leave it out. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 2.
     pub topics: Vec<TopicData<'a>>,
+    /// The addresses of the voters.
+    ///
+    /// Version 2. Other versions refuse any value but the default.
     pub nodes: Vec<Node<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -111,7 +121,13 @@ impl Response for DescribeQuorumResponse<'_> {
 /// A struct within [`DescribeQuorumResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicData<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 2.
     pub topic_name: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Versions 0 to 2.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -170,16 +186,37 @@ impl<'a> TopicData<'a> {
 /// A struct within [`DescribeQuorumResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 2.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 2.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 2, nullable. Other versions leave it out. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// Node id of the leader, or -1 if none is known.
+    ///
+    /// Versions 0 to 2.
     pub leader_id: i32,
+    /// Leader epoch of the partition; increases with every change of leader.
+    ///
+    /// Versions 0 to 2.
     pub leader_epoch: i32,
     /// The high watermark: all records below this offset are committed.
+    ///
+    /// Versions 0 to 2.
     pub high_watermark: i64,
+    /// The voters, and how far each has replicated the log.
+    ///
+    /// Versions 0 to 2.
     pub current_voters: Vec<ReplicaState<'a>>,
+    /// The nodes that fetch the log but do not vote.
+    ///
+    /// Versions 0 to 2.
     pub observers: Vec<ReplicaState<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -262,7 +299,13 @@ impl<'a> PartitionData<'a> {
 /// A struct within [`DescribeQuorumResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Node<'a> {
+    /// Id of the node.
+    ///
+    /// Version 2.
     pub node_id: i32,
+    /// The node's listeners.
+    ///
+    /// Version 2.
     pub listeners: Vec<Listener<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -325,8 +368,17 @@ impl<'a> Node<'a> {
 /// A struct within [`DescribeQuorumResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listener<'a> {
+    /// Name of the listener, such as `CONTROLLER`.
+    ///
+    /// Version 2.
     pub name: Cow<'a, str>,
+    /// Host name or IP address.
+    ///
+    /// Version 2.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Version 2.
     pub port: u16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -395,12 +447,25 @@ impl<'a> Listener<'a> {
 /// A struct within [`DescribeQuorumResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReplicaState<'a> {
+    /// Node id of the replica.
+    ///
+    /// Versions 0 to 2.
     pub replica_id: i32,
     /// Id of the replica's log directory; a replica that lost its disk has a new one.
+    ///
+    /// Version 2. Other versions refuse any value but the default.
     pub replica_directory_id: Uuid,
+    /// End offset of the replica's log as the leader knows it, or -1 if unknown.
+    ///
+    /// Versions 0 to 2.
     pub log_end_offset: i64,
+    /// When the replica last fetched from the leader, in ms since 1970, or -1 if unknown.
+    ///
+    /// Versions 1 to 2. Other versions leave it out. Default: `-1`.
     pub last_fetch_timestamp: i64,
     /// When the replica was last at the end of the leader's log, in ms.
+    ///
+    /// Versions 1 to 2. Other versions leave it out. Default: `-1`.
     pub last_caught_up_timestamp: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

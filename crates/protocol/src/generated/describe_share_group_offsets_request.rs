@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Asks for the start offsets of share groups.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeShareGroupOffsetsRequest<'a> {
+    /// The groups whose offsets are wanted.
+    ///
+    /// Versions 0 to 1.
     pub groups: Vec<DescribeShareGroupOffsetsRequestGroup<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -83,7 +86,13 @@ impl Request for DescribeShareGroupOffsetsRequest<'_> {
 /// A struct within [`DescribeShareGroupOffsetsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeShareGroupOffsetsRequestGroup<'a> {
+    /// Id of the share group.
+    ///
+    /// Versions 0 to 1.
     pub group_id: Cow<'a, str>,
+    /// The partitions whose offsets are wanted, by topic; null for all that have one.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub topics: Option<Vec<DescribeShareGroupOffsetsRequestTopic<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -142,7 +151,13 @@ impl<'a> DescribeShareGroupOffsetsRequestGroup<'a> {
 /// A struct within [`DescribeShareGroupOffsetsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeShareGroupOffsetsRequestTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_name: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeShareGroupOffsetsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 1.
     pub throttle_time_ms: i32,
+    /// The result for each group.
+    ///
+    /// Versions 0 to 1.
     pub groups: Vec<DescribeShareGroupOffsetsResponseGroup<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -104,11 +109,21 @@ impl Response for DescribeShareGroupOffsetsResponse<'_> {
 /// A struct within [`DescribeShareGroupOffsetsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeShareGroupOffsetsResponseGroup<'a> {
+    /// Id of the share group.
+    ///
+    /// Versions 0 to 1.
     pub group_id: Cow<'a, str>,
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 1.
     pub topics: Vec<DescribeShareGroupOffsetsResponseTopic<'a>>,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -175,8 +190,17 @@ impl<'a> DescribeShareGroupOffsetsResponseGroup<'a> {
 /// A struct within [`DescribeShareGroupOffsetsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeShareGroupOffsetsResponseTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_name: Cow<'a, str>,
+    /// Id of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<DescribeShareGroupOffsetsResponsePartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -239,13 +263,29 @@ impl<'a> DescribeShareGroupOffsetsResponseTopic<'a> {
 /// A struct within [`DescribeShareGroupOffsetsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeShareGroupOffsetsResponsePartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 1.
     pub partition_index: i32,
+    /// First offset that the group has not finished with; -1 if it is not set yet.
+    ///
+    /// Versions 0 to 1.
     pub start_offset: i64,
+    /// Leader epoch of the partition; increases with every change of leader.
+    ///
+    /// Versions 0 to 1.
     pub leader_epoch: i32,
+    /// Number of records that the group has yet to process, or -1 if unknown.
+    ///
+    /// Version 1. Other versions leave it out. Default: `-1`.
     pub lag: i64,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,9 +6,17 @@ use super::super::prelude::*;
 /// Asks for topics and their partitions, page by page.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeTopicPartitionsRequest<'a> {
+    /// The topics to describe; empty for all.
+    ///
+    /// Version 0.
     pub topics: Vec<TopicRequest<'a>>,
     /// Most partitions in one response.
+    ///
+    /// Version 0. Default: `2000`.
     pub response_partition_limit: i32,
+    /// Where the page begins: `next_cursor` of the previous response, or null for the first page.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub cursor: Option<Cursor<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -94,6 +102,9 @@ impl Request for DescribeTopicPartitionsRequest<'_> {
 /// A struct within [`DescribeTopicPartitionsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicRequest<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -148,7 +159,13 @@ impl<'a> TopicRequest<'a> {
 /// A struct within [`DescribeTopicPartitionsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Cursor<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub topic_name: Cow<'a, str>,
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition_index: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,9 +7,16 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeTopicPartitionsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Version 0.
     pub throttle_time_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Version 0.
     pub topics: Vec<DescribeTopicPartitionsResponseTopic<'a>>,
     /// Where the next page begins; null on the last page.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub next_cursor: Option<Cursor<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -108,13 +115,29 @@ impl Response for DescribeTopicPartitionsResponse<'_> {
 /// A struct within [`DescribeTopicPartitionsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeTopicPartitionsResponseTopic<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
+    /// Name of the topic.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub name: Option<Cow<'a, str>>,
+    /// Id of the topic, or zero if it is unknown.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// Whether the brokers keep their own state in the topic, as in `__consumer_offsets`.
+    ///
+    /// Version 0.
     pub is_internal: bool,
+    /// The partitions of the topic, with their leaders and replicas.
+    ///
+    /// Version 0.
     pub partitions: Vec<DescribeTopicPartitionsResponsePartition<'a>>,
     /// Bit field of the ACL operations that the client may perform; the smallest int32 if it was not requested.
+    ///
+    /// Version 0. Default: `-2147483648`.
     pub topic_authorized_operations: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -189,19 +212,41 @@ impl<'a> DescribeTopicPartitionsResponseTopic<'a> {
 /// A struct within [`DescribeTopicPartitionsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeTopicPartitionsResponsePartition<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition_index: i32,
+    /// Node id of the leader, or -1 if none is known.
+    ///
+    /// Version 0.
     pub leader_id: i32,
+    /// Leader epoch of the partition; increases with every change of leader.
+    ///
+    /// Version 0. Default: `-1`.
     pub leader_epoch: i32,
+    /// Node ids of all replicas, the preferred leader first.
+    ///
+    /// Version 0.
     pub replica_nodes: Vec<i32>,
     /// In-sync replicas.
+    ///
+    /// Version 0.
     pub isr_nodes: Vec<i32>,
     /// Replicas that left the in-sync set when it fell below its minimum size, and may still become leader.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub eligible_leader_replicas: Option<Vec<i32>>,
     /// The last replicas that were eligible; an unclean election chooses from them.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub last_known_elr: Option<Vec<i32>>,
     /// Replicas that are offline.
+    ///
+    /// Version 0.
     pub offline_replicas: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -288,7 +333,13 @@ impl<'a> DescribeTopicPartitionsResponsePartition<'a> {
 /// A struct within [`DescribeTopicPartitionsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Cursor<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub topic_name: Cow<'a, str>,
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition_index: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

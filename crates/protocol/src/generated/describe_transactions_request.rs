@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Asks for the state of transactions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeTransactionsRequest<'a> {
+    /// The transactional ids to describe.
+    ///
+    /// Version 0.
     pub transactional_ids: Vec<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

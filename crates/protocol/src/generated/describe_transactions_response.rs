@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeTransactionsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Version 0.
     pub throttle_time_ms: i32,
+    /// The result for each transactional id.
+    ///
+    /// Version 0.
     pub transaction_states: Vec<TransactionState<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -99,15 +104,37 @@ impl Response for DescribeTransactionsResponse<'_> {
 /// A struct within [`DescribeTransactionsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TransactionState<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
+    /// `transactional.id` of the producer.
+    ///
+    /// Version 0.
     pub transactional_id: Cow<'a, str>,
+    /// State of the transaction, such as `Ongoing` or `CompleteCommit`.
+    ///
+    /// Version 0.
     pub transaction_state: Cow<'a, str>,
     /// After this time the coordinator aborts an open transaction.
+    ///
+    /// Version 0.
     pub transaction_timeout_ms: i32,
+    /// When the transaction began, in ms since 1970, or -1 if there is none.
+    ///
+    /// Version 0.
     pub transaction_start_time_ms: i64,
+    /// Id of the producer, from `InitProducerId`.
+    ///
+    /// Version 0.
     pub producer_id: i64,
+    /// Epoch of the producer; brokers refuse requests with an older one.
+    ///
+    /// Version 0.
     pub producer_epoch: i16,
+    /// The partitions in the open transaction, by topic.
+    ///
+    /// Version 0.
     pub topics: Vec<TopicData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -190,7 +217,13 @@ impl<'a> TransactionState<'a> {
 /// A struct within [`DescribeTransactionsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicData<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub topic: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Version 0.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

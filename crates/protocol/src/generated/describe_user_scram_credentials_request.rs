@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Asks which SCRAM credentials users have.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeUserScramCredentialsRequest<'a> {
+    /// The users to describe; null or empty for all.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub users: Option<Vec<UserName<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -83,6 +86,9 @@ impl Request for DescribeUserScramCredentialsRequest<'_> {
 /// A struct within [`DescribeUserScramCredentialsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct UserName<'a> {
+    /// Name of the user.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

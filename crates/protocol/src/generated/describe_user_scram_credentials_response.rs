@@ -7,11 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeUserScramCredentialsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Version 0.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// The result for each user.
+    ///
+    /// Version 0.
     pub results: Vec<DescribeUserScramCredentialsResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -112,11 +121,21 @@ impl Response for DescribeUserScramCredentialsResponse<'_> {
 /// A struct within [`DescribeUserScramCredentialsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeUserScramCredentialsResult<'a> {
+    /// Name of the user.
+    ///
+    /// Version 0.
     pub user: Cow<'a, str>,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// The user's credentials, one for each mechanism.
+    ///
+    /// Version 0.
     pub credential_infos: Vec<CredentialInfo<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -183,7 +202,13 @@ impl<'a> DescribeUserScramCredentialsResult<'a> {
 /// A struct within [`DescribeUserScramCredentialsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CredentialInfo<'a> {
+    /// The SCRAM mechanism: 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
+    ///
+    /// Version 0.
     pub mechanism: i8,
+    /// Number of rounds with which the password is hashed.
+    ///
+    /// Version 0.
     pub iterations: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

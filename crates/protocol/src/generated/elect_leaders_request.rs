@@ -7,10 +7,16 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ElectLeadersRequest<'a> {
     /// Kind of election: 0 of the preferred leader, 1 unclean.
+    ///
+    /// Versions 1 to 2. Other versions refuse any value but the default.
     pub election_type: i8,
     /// The partitions; null for all.
+    ///
+    /// Versions 0 to 2, nullable. Default: empty, not `None`.
     pub topic_partitions: Option<Vec<TopicPartitions<'a>>>,
     /// How long the broker may wait before it responds.
+    ///
+    /// Versions 0 to 2. Default: `60000`.
     pub timeout_ms: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -98,7 +104,13 @@ impl Request for ElectLeadersRequest<'_> {
 /// A struct within [`ElectLeadersRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicPartitions<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 2.
     pub topic: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 0 to 2.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,9 +7,16 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ElectLeadersResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 2.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 2. Other versions refuse any value but the default.
     pub error_code: ErrorCode,
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 2.
     pub replica_election_results: Vec<ReplicaElectionResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -112,7 +119,13 @@ impl Response for ElectLeadersResponse<'_> {
 /// A struct within [`ElectLeadersResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReplicaElectionResult<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 2.
     pub topic: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Versions 0 to 2.
     pub partition_result: Vec<PartitionResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -171,10 +184,17 @@ impl<'a> ReplicaElectionResult<'a> {
 /// A struct within [`ElectLeadersResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionResult<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 2.
     pub partition_id: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 2.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 2, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,8 +6,17 @@ use super::super::prelude::*;
 /// Tells a voter that the leader resigns, and who should follow it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EndQuorumEpochRequest<'a> {
+    /// Id of the sender's cluster, which the receiver compares with its own; null skips the check.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub cluster_id: Option<Cow<'a, str>>,
+    /// The quorum's log, which is partition 0 of `__cluster_metadata`.
+    ///
+    /// Versions 0 to 1.
     pub topics: Vec<TopicData<'a>>,
+    /// The leader's listeners.
+    ///
+    /// Version 1. Other versions leave it out.
     pub leader_endpoints: Vec<LeaderEndpoint<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -93,7 +102,13 @@ impl Request for EndQuorumEpochRequest<'_> {
 /// A struct within [`EndQuorumEpochRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicData<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_name: Cow<'a, str>,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -152,12 +167,25 @@ impl<'a> TopicData<'a> {
 /// A struct within [`EndQuorumEpochRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 1.
     pub partition_index: i32,
+    /// Node id of the epoch's leader.
+    ///
+    /// Versions 0 to 1.
     pub leader_id: i32,
+    /// The epoch that ends.
+    ///
+    /// Versions 0 to 1.
     pub leader_epoch: i32,
     /// Voters in the order in which they should become leader, the most caught up first.
+    ///
+    /// Version 0. Other versions leave it out.
     pub preferred_successors: Vec<i32>,
     /// Voters in the order in which they should become leader, the most caught up first.
+    ///
+    /// Version 1. Other versions leave it out.
     pub preferred_candidates: Vec<ReplicaInfo<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -228,8 +256,13 @@ impl<'a> PartitionData<'a> {
 /// A struct within [`EndQuorumEpochRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReplicaInfo<'a> {
+    /// Node id of the voter.
+    ///
+    /// Version 1.
     pub candidate_id: i32,
     /// Id of the voter's metadata directory; a voter that lost its disk has a new one.
+    ///
+    /// Version 1.
     pub candidate_directory_id: Uuid,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -292,8 +325,17 @@ impl<'a> ReplicaInfo<'a> {
 /// A struct within [`EndQuorumEpochRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct LeaderEndpoint<'a> {
+    /// Name of the listener, such as `CONTROLLER`.
+    ///
+    /// Version 1.
     pub name: Cow<'a, str>,
+    /// Host name or IP address.
+    ///
+    /// Version 1.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Version 1.
     pub port: u16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,10 +6,17 @@ use super::super::prelude::*;
 /// Answer to `EndQuorumEpoch`: whether the voter agrees, and the leader, as far as the voter knows it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EndQuorumEpochResponse<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 1.
     pub topics: Vec<TopicData<'a>>,
     /// Addresses of the leaders that this response names.
+    ///
+    /// Version 1, tagged. Other versions refuse any value but the default.
     pub node_endpoints: Vec<NodeEndpoint<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -125,7 +132,13 @@ impl Response for EndQuorumEpochResponse<'_> {
 /// A struct within [`EndQuorumEpochResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicData<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_name: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -184,10 +197,21 @@ impl<'a> TopicData<'a> {
 /// A struct within [`EndQuorumEpochResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 1.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
+    /// Node id of the leader, or -1 if none is known.
+    ///
+    /// Versions 0 to 1.
     pub leader_id: i32,
+    /// Newest epoch of the quorum that the node knows.
+    ///
+    /// Versions 0 to 1.
     pub leader_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -254,8 +278,17 @@ impl<'a> PartitionData<'a> {
 /// A struct within [`EndQuorumEpochResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeEndpoint<'a> {
+    /// Id of the node.
+    ///
+    /// Version 1.
     pub node_id: i32,
+    /// Host name or IP address.
+    ///
+    /// Version 1.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Version 1.
     pub port: u16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,6 +7,8 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct EndTxnMarker {
     /// Epoch of the transaction coordinator; partition leaders refuse markers with an older one.
+    ///
+    /// Version 0.
     pub coordinator_epoch: i32,
 }
 

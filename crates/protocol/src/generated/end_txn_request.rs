@@ -6,9 +6,21 @@ use super::super::prelude::*;
 /// Commits or aborts a transaction.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EndTxnRequest<'a> {
+    /// `transactional.id` of the producer.
+    ///
+    /// Versions 0 to 5.
     pub transactional_id: Cow<'a, str>,
+    /// Id of the producer, from `InitProducerId`.
+    ///
+    /// Versions 0 to 5.
     pub producer_id: i64,
+    /// Epoch of the producer; brokers refuse requests with an older one.
+    ///
+    /// Versions 0 to 5.
     pub producer_epoch: i16,
+    /// Whether to commit (true) or abort (false) the transaction.
+    ///
+    /// Versions 0 to 5.
     pub committed: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,10 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct EndTxnResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 5.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 5.
     pub error_code: ErrorCode,
+    /// Id for the producer's next transaction, or -1.
+    ///
+    /// Version 5. Other versions leave it out. Default: `-1`.
     pub producer_id: i64,
+    /// Epoch for the producer's next transaction, or -1.
+    ///
+    /// Version 5. Other versions leave it out. Default: `-1`.
     pub producer_epoch: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

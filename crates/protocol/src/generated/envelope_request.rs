@@ -6,8 +6,17 @@ use super::super::prelude::*;
 /// Carries a client's request from a broker to the controller.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EnvelopeRequest<'a> {
+    /// The client's request with its header, without a length prefix.
+    ///
+    /// Version 0.
     pub request_data: Cow<'a, [u8]>,
+    /// The client's principal, by default as `DefaultPrincipalData`.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub request_principal: Option<Cow<'a, [u8]>>,
+    /// IP address of the client, as 4 or 16 bytes.
+    ///
+    /// Version 0.
     pub client_host_address: Cow<'a, [u8]>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,8 +6,13 @@ use super::super::prelude::*;
 /// Answer to `Envelope`: the controller's answer to the request inside.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EnvelopeResponse<'a> {
+    /// The controller's response with its header, without a length prefix; null after an error.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub response_data: Option<Cow<'a, [u8]>>,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// The finalized level of a feature; level 0 removes it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FeatureLevelRecord<'a> {
+    /// Name of the feature, such as `metadata.version`.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// Level of the feature that the cluster uses; 0 disables it.
+    ///
+    /// Version 0.
     pub feature_level: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,25 +6,53 @@ use super::super::prelude::*;
 /// Reads record batches from partitions; replicas follow their leader with it too.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchRequest<'a> {
+    /// Id of the sender's cluster, which the receiver compares with its own; null skips the check.
+    ///
+    /// Versions 12 to 18, nullable, tagged. Other versions leave it out. Default: `None`.
     pub cluster_id: Option<Cow<'a, str>>,
     /// Node id of the follower that fetches; -1 for a consumer.
+    ///
+    /// Versions 4 to 14. Other versions refuse any value but the default. Default: `-1`.
     pub replica_id: i32,
+    /// Identifies the follower that fetches; consumers leave the default.
+    ///
+    /// Versions 15 to 18, tagged. Other versions refuse any value but the default.
     pub replica_state: ReplicaState<'a>,
+    /// Longest time that the broker waits for `min_bytes` of records, in ms.
+    ///
+    /// Versions 4 to 18.
     pub max_wait_ms: i32,
     /// The broker waits until it has so many bytes of records, or the longest wait is over.
+    ///
+    /// Versions 4 to 18.
     pub min_bytes: i32,
     /// Most bytes of records in the response; a larger first batch is returned all the same.
+    ///
+    /// Versions 4 to 18. Default: `2147483647`.
     pub max_bytes: i32,
     /// Isolation level of the consumer: 0 `read_uncommitted`, 1 `read_committed`.
+    ///
+    /// Versions 4 to 18.
     pub isolation_level: i8,
     /// Id of the fetch session; 0 for none.
+    ///
+    /// Versions 7 to 18. Other versions leave it out.
     pub session_id: i32,
     /// Epoch of the fetch session; 0 starts a session, -1 ends it or fetches without one.
+    ///
+    /// Versions 7 to 18. Other versions leave it out. Default: `-1`.
     pub session_epoch: i32,
+    /// The partitions to read, by topic; within a session, only those that are new or have changed.
+    ///
+    /// Versions 4 to 18.
     pub topics: Vec<FetchTopic<'a>>,
     /// Partitions to remove from the session.
+    ///
+    /// Versions 7 to 18. Other versions refuse any value but the default.
     pub forgotten_topics_data: Vec<ForgottenTopic<'a>>,
     /// Rack that the client is in, from which a near replica is chosen.
+    ///
+    /// Versions 11 to 18. Other versions leave it out.
     pub rack_id: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -180,7 +208,12 @@ impl Request for FetchRequest<'_> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReplicaState<'a> {
     /// Node id of the follower that fetches; -1 for a consumer.
+    ///
+    /// Versions 15 to 18. Default: `-1`.
     pub replica_id: i32,
+    /// Epoch of the follower's broker registration, or -1.
+    ///
+    /// Versions 15 to 18. Default: `-1`.
     pub replica_epoch: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -243,8 +276,17 @@ impl<'a> ReplicaState<'a> {
 /// A struct within [`FetchRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 4 to 12. Other versions leave it out.
     pub topic: Cow<'a, str>,
+    /// Id of the topic, from `Metadata`.
+    ///
+    /// Versions 13 to 18. Other versions leave it out.
     pub topic_id: Uuid,
+    /// The partitions to read.
+    ///
+    /// Versions 4 to 18.
     pub partitions: Vec<FetchPartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -307,19 +349,37 @@ impl<'a> FetchTopic<'a> {
 /// A struct within [`FetchRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchPartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 4 to 18.
     pub partition: i32,
     /// Leader epoch that the sender knows, which the broker compares with its own; -1 skips the check.
+    ///
+    /// Versions 9 to 18. Other versions leave it out. Default: `-1`.
     pub current_leader_epoch: i32,
+    /// Offset of the first record to read.
+    ///
+    /// Versions 4 to 18.
     pub fetch_offset: i64,
     /// Leader epoch of the last record in the follower's log, or -1.
+    ///
+    /// Versions 12 to 18. Other versions refuse any value but the default. Default: `-1`.
     pub last_fetched_epoch: i32,
     /// First offset that still exists.
+    ///
+    /// Versions 5 to 18. Other versions leave it out. Default: `-1`.
     pub log_start_offset: i64,
     /// Most bytes of records from this partition; a larger first batch is returned all the same.
+    ///
+    /// Versions 4 to 18.
     pub partition_max_bytes: i32,
     /// Id of the replica's log directory; a replica that lost its disk has a new one.
+    ///
+    /// Versions 17 to 18, tagged. Other versions leave it out.
     pub replica_directory_id: Uuid,
     /// The high watermark that the follower knows; the leader responds at once if its own is higher.
+    ///
+    /// Version 18, tagged. Other versions leave it out. Default: `9223372036854775807`.
     pub high_watermark: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -431,8 +491,17 @@ impl<'a> FetchPartition<'a> {
 /// A struct within [`FetchRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ForgottenTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 7 to 12. Other versions leave it out.
     pub topic: Cow<'a, str>,
+    /// Id of the topic, from `Metadata`.
+    ///
+    /// Versions 13 to 18. Other versions leave it out.
     pub topic_id: Uuid,
+    /// Indexes of the partitions to remove from the session.
+    ///
+    /// Versions 7 to 18.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

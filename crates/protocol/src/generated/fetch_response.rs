@@ -7,13 +7,24 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 4 to 18.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 7 to 18. Other versions leave it out.
     pub error_code: ErrorCode,
     /// Id of the fetch session; 0 for none.
+    ///
+    /// Versions 7 to 18. Other versions refuse any value but the default.
     pub session_id: i32,
+    /// The results, by topic; within a session, only the partitions with news.
+    ///
+    /// Versions 4 to 18.
     pub responses: Vec<FetchableTopicResponse<'a>>,
     /// Addresses of the leaders that this response names.
+    ///
+    /// Versions 16 to 18, tagged. Other versions refuse any value but the default.
     pub node_endpoints: Vec<NodeEndpoint<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -146,8 +157,17 @@ impl Response for FetchResponse<'_> {
 /// A struct within [`FetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchableTopicResponse<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 4 to 12. Other versions leave it out.
     pub topic: Cow<'a, str>,
+    /// Id of the topic.
+    ///
+    /// Versions 13 to 18. Other versions leave it out.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Versions 4 to 18.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -210,25 +230,49 @@ impl<'a> FetchableTopicResponse<'a> {
 /// A struct within [`FetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 4 to 18.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 4 to 18.
     pub error_code: ErrorCode,
     /// The high watermark: all records below this offset are committed.
+    ///
+    /// Versions 4 to 18.
     pub high_watermark: i64,
     /// End of the records that `read_committed` consumers may read: all transactions below this offset have ended.
+    ///
+    /// Versions 4 to 18. Default: `-1`.
     pub last_stable_offset: i64,
     /// First offset that still exists.
+    ///
+    /// Versions 5 to 18. Other versions leave it out. Default: `-1`.
     pub log_start_offset: i64,
     /// Set if the follower's log diverges from the leader's: the end of the last epoch that both have.
+    ///
+    /// Versions 12 to 18, tagged. Other versions refuse any value but the default.
     pub diverging_epoch: EpochEndOffset<'a>,
     /// The current leader, if the request went to a broker that no longer leads or named an old epoch.
+    ///
+    /// Versions 12 to 18, tagged. Other versions refuse any value but the default.
     pub current_leader: LeaderIdAndEpoch<'a>,
     /// The snapshot that the follower has to load first, if the log no longer reaches back far enough.
+    ///
+    /// Versions 12 to 18, tagged. Other versions refuse any value but the default.
     pub snapshot_id: SnapshotId<'a>,
     /// Aborted transactions among the records; `read_committed` consumers skip their records.
+    ///
+    /// Versions 4 to 18, nullable. Default: empty, not `None`.
     pub aborted_transactions: Option<Vec<AbortedTransaction<'a>>>,
     /// Node id of a nearer replica that the consumer should fetch from, or -1.
+    ///
+    /// Versions 11 to 18. Other versions refuse any value but the default. Default: `-1`.
     pub preferred_read_replica: i32,
+    /// Record batches, from the one that holds the requested offset; the last may be cut off.
+    ///
+    /// Versions 4 to 18, nullable. Default: empty, not `None`.
     pub records: Option<Records<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -366,7 +410,13 @@ impl<'a> PartitionData<'a> {
 /// A struct within [`FetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct EpochEndOffset<'a> {
+    /// The last leader epoch that both logs have, or -1.
+    ///
+    /// Versions 12 to 18. Default: `-1`.
     pub epoch: i32,
+    /// The offset after the last record of that epoch in the leader's log, or -1.
+    ///
+    /// Versions 12 to 18. Default: `-1`.
     pub end_offset: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -429,7 +479,13 @@ impl<'a> EpochEndOffset<'a> {
 /// A struct within [`FetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct LeaderIdAndEpoch<'a> {
+    /// Node id of the leader, or -1 if none is known.
+    ///
+    /// Versions 12 to 18. Default: `-1`.
     pub leader_id: i32,
+    /// Epoch of that leader, or -1 if unknown.
+    ///
+    /// Versions 12 to 18. Default: `-1`.
     pub leader_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -492,7 +548,13 @@ impl<'a> LeaderIdAndEpoch<'a> {
 /// A struct within [`FetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct SnapshotId<'a> {
+    /// The offset after the last record that the snapshot covers.
+    ///
+    /// Versions 12 to 18. Default: `-1`.
     pub end_offset: i64,
+    /// Leader epoch of the last record that the snapshot covers.
+    ///
+    /// Versions 12 to 18. Default: `-1`.
     pub epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -551,7 +613,13 @@ impl<'a> SnapshotId<'a> {
 /// A struct within [`FetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AbortedTransaction<'a> {
+    /// Id of the producer, from `InitProducerId`.
+    ///
+    /// Versions 4 to 18.
     pub producer_id: i64,
+    /// Offset of the transaction's first record in the partition.
+    ///
+    /// Versions 4 to 18.
     pub first_offset: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -610,9 +678,21 @@ impl<'a> AbortedTransaction<'a> {
 /// A struct within [`FetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeEndpoint<'a> {
+    /// Id of the node.
+    ///
+    /// Versions 16 to 18.
     pub node_id: i32,
+    /// Host name or IP address.
+    ///
+    /// Versions 16 to 18.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Versions 16 to 18.
     pub port: i32,
+    /// Rack of the node, or null if it has none.
+    ///
+    /// Versions 16 to 18, nullable. Default: `None`.
     pub rack: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,11 +6,21 @@ use super::super::prelude::*;
 /// Reads a piece of a snapshot of the metadata log.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchSnapshotRequest<'a> {
+    /// Id of the sender's cluster, which the receiver compares with its own; null skips the check.
+    ///
+    /// Versions 0 to 1, nullable, tagged. Default: `None`.
     pub cluster_id: Option<Cow<'a, str>>,
     /// Node id of the follower that fetches.
+    ///
+    /// Versions 0 to 1. Default: `-1`.
     pub replica_id: i32,
     /// Most bytes that the response may hold.
+    ///
+    /// Versions 0 to 1. Default: `2147483647`.
     pub max_bytes: i32,
+    /// The quorum's log, which is partition 0 of `__cluster_metadata`.
+    ///
+    /// Versions 0 to 1.
     pub topics: Vec<TopicSnapshot<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -119,7 +129,13 @@ impl Request for FetchSnapshotRequest<'_> {
 /// A struct within [`FetchSnapshotRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicSnapshot<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub name: Cow<'a, str>,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<PartitionSnapshot<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -178,14 +194,25 @@ impl<'a> TopicSnapshot<'a> {
 /// A struct within [`FetchSnapshotRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionSnapshot<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 1.
     pub partition: i32,
     /// Leader epoch that the sender knows, which the broker compares with its own; -1 skips the check.
+    ///
+    /// Versions 0 to 1.
     pub current_leader_epoch: i32,
     /// The snapshot to read.
+    ///
+    /// Versions 0 to 1.
     pub snapshot_id: SnapshotId<'a>,
     /// Position in the snapshot, in bytes.
+    ///
+    /// Versions 0 to 1.
     pub position: i64,
     /// Id of the replica's log directory; a replica that lost its disk has a new one.
+    ///
+    /// Version 1, tagged. Other versions leave it out.
     pub replica_directory_id: Uuid,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -275,7 +302,13 @@ impl<'a> PartitionSnapshot<'a> {
 /// A struct within [`FetchSnapshotRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct SnapshotId<'a> {
+    /// The offset after the last record that the snapshot covers.
+    ///
+    /// Versions 0 to 1.
     pub end_offset: i64,
+    /// Leader epoch of the last record that the snapshot covers.
+    ///
+    /// Versions 0 to 1.
     pub epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,11 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchSnapshotResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 1.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 1.
     pub topics: Vec<TopicSnapshot<'a>>,
     /// Addresses of the leaders that this response names.
+    ///
+    /// Version 1, tagged. Other versions refuse any value but the default.
     pub node_endpoints: Vec<NodeEndpoint<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -136,7 +145,13 @@ impl Response for FetchSnapshotResponse<'_> {
 /// A struct within [`FetchSnapshotResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicSnapshot<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub name: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<PartitionSnapshot<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -195,17 +210,33 @@ impl<'a> TopicSnapshot<'a> {
 /// A struct within [`FetchSnapshotResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionSnapshot<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 1.
     pub index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// The snapshot that was read.
+    ///
+    /// Versions 0 to 1.
     pub snapshot_id: SnapshotId<'a>,
     /// The current leader, if the request went to a broker that no longer leads or named an old epoch.
+    ///
+    /// Versions 0 to 1, tagged.
     pub current_leader: LeaderIdAndEpoch<'a>,
+    /// Size of the whole snapshot, in bytes.
+    ///
+    /// Versions 0 to 1.
     pub size: i64,
     /// Position in the snapshot, in bytes.
+    ///
+    /// Versions 0 to 1.
     pub position: i64,
     /// A piece of the snapshot, which may begin and end in the middle of a batch.
+    ///
+    /// Versions 0 to 1.
     pub unaligned_records: Records<'a>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -303,7 +334,13 @@ impl<'a> PartitionSnapshot<'a> {
 /// A struct within [`FetchSnapshotResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct SnapshotId<'a> {
+    /// The offset after the last record that the snapshot covers.
+    ///
+    /// Versions 0 to 1.
     pub end_offset: i64,
+    /// Leader epoch of the last record that the snapshot covers.
+    ///
+    /// Versions 0 to 1.
     pub epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -362,7 +399,13 @@ impl<'a> SnapshotId<'a> {
 /// A struct within [`FetchSnapshotResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct LeaderIdAndEpoch<'a> {
+    /// Node id of the leader, or -1 if none is known.
+    ///
+    /// Versions 0 to 1.
     pub leader_id: i32,
+    /// Epoch of that leader, or -1 if unknown.
+    ///
+    /// Versions 0 to 1.
     pub leader_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -421,8 +464,17 @@ impl<'a> LeaderIdAndEpoch<'a> {
 /// A struct within [`FetchSnapshotResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeEndpoint<'a> {
+    /// Id of the node.
+    ///
+    /// Version 1.
     pub node_id: i32,
+    /// Host name or IP address.
+    ///
+    /// Version 1.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Version 1.
     pub port: u16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,10 +6,17 @@ use super::super::prelude::*;
 /// Asks which broker coordinates groups, transactional ids or share partitions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FindCoordinatorRequest<'a> {
+    /// The group id or transactional id whose coordinator is wanted.
+    ///
+    /// Versions 0 to 3. Other versions refuse any value but the default.
     pub key: Cow<'a, str>,
     /// Kind of the keys: 0 group ids, 1 transactional ids, 2 share partitions.
+    ///
+    /// Versions 1 to 6. Other versions refuse any value but the default.
     pub key_type: i8,
     /// The group ids, transactional ids or share partitions whose coordinators are wanted.
+    ///
+    /// Versions 4 to 6. Other versions refuse any value but the default.
     pub coordinator_keys: Vec<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

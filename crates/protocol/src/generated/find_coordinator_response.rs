@@ -7,14 +7,32 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct FindCoordinatorResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 6. Other versions leave it out.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 3. Other versions refuse any value but the default.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 1 to 3, nullable. Other versions leave it out. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// Node id of the coordinator, or -1 after an error.
+    ///
+    /// Versions 0 to 3. Other versions refuse any value but the default.
     pub node_id: i32,
+    /// Host name or IP address of the coordinator; empty after an error.
+    ///
+    /// Versions 0 to 3. Other versions refuse any value but the default.
     pub host: Cow<'a, str>,
+    /// TCP port of the coordinator, or -1 after an error.
+    ///
+    /// Versions 0 to 3. Other versions refuse any value but the default.
     pub port: i32,
+    /// The result for each key of the request.
+    ///
+    /// Versions 4 to 6. Other versions refuse any value but the default.
     pub coordinators: Vec<Coordinator<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -141,13 +159,29 @@ impl Response for FindCoordinatorResponse<'_> {
 /// A struct within [`FindCoordinatorResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Coordinator<'a> {
+    /// The key of the request that this result is for.
+    ///
+    /// Versions 4 to 6.
     pub key: Cow<'a, str>,
+    /// Node id of the coordinator, or -1 after an error.
+    ///
+    /// Versions 4 to 6.
     pub node_id: i32,
+    /// Host name or IP address of the coordinator; empty after an error.
+    ///
+    /// Versions 4 to 6.
     pub host: Cow<'a, str>,
+    /// TCP port of the coordinator, or -1 after an error.
+    ///
+    /// Versions 4 to 6.
     pub port: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 4 to 6.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 4 to 6, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

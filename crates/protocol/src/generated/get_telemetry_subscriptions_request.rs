@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Asks which client metrics the cluster wants.
 #[derive(Clone, Debug, PartialEq)]
 pub struct GetTelemetrySubscriptionsRequest<'a> {
+    /// Id of the client instance; zero in its first request, as the broker chooses it.
+    ///
+    /// Version 0.
     pub client_instance_id: Uuid,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

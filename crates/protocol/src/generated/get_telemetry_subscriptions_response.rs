@@ -7,17 +7,40 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct GetTelemetrySubscriptionsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Version 0.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
+    /// Id that the broker has chosen for the client instance, if the request had none.
+    ///
+    /// Version 0.
     pub client_instance_id: Uuid,
+    /// Identifies this choice of metrics; the client repeats it in each push.
+    ///
+    /// Version 0.
     pub subscription_id: i32,
     /// Ids of the codecs that the broker accepts, the preferred one first.
+    ///
+    /// Version 0.
     pub accepted_compression_types: Vec<i8>,
+    /// How long the client is to wait between pushes, in ms.
+    ///
+    /// Version 0.
     pub push_interval_ms: i32,
+    /// Most bytes of metrics in one push.
+    ///
+    /// Version 0.
     pub telemetry_max_bytes: i32,
     /// Whether metrics are sent as changes since the last push (true) or as totals (false).
+    ///
+    /// Version 0.
     pub delta_temporality: bool,
+    /// Prefixes of the names of the metrics to push; empty for none, and a single `*` for all.
+    ///
+    /// Version 0.
     pub requested_metrics: Vec<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

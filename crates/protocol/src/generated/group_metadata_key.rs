@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Key of a coordinator's record: a classic group with its members and assignment.
 #[derive(Clone, Debug, PartialEq)]
 pub struct GroupMetadataKey<'a> {
+    /// Id of the group.
+    ///
+    /// Version 0.
     pub group: Cow<'a, str>,
 }
 

@@ -7,11 +7,28 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct GroupMetadataValue<'a> {
     /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
+    ///
+    /// Versions 0 to 4.
     pub protocol_type: Cow<'a, str>,
+    /// Generation of the group; increases with every rebalance.
+    ///
+    /// Versions 0 to 4.
     pub generation: i32,
+    /// Name of the protocol that the group has chosen, or null if there is none.
+    ///
+    /// Versions 0 to 4, nullable. Default: empty, not `None`.
     pub protocol: Option<Cow<'a, str>>,
+    /// Member id of the group's leader, or null if there is none.
+    ///
+    /// Versions 0 to 4, nullable. Default: empty, not `None`.
     pub leader: Option<Cow<'a, str>>,
+    /// When the group last changed its state, in ms since 1970, or -1 if unknown.
+    ///
+    /// Versions 2 to 4. Other versions leave it out. Default: `-1`.
     pub current_state_timestamp: i64,
+    /// The members of the group.
+    ///
+    /// Versions 0 to 4.
     pub members: Vec<MemberMetadata<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -95,14 +112,37 @@ impl<'a> GroupMetadataValue<'a> {
 /// A struct within [`GroupMetadataValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct MemberMetadata<'a> {
+    /// Id of the member within its group.
+    ///
+    /// Versions 0 to 4.
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 3 to 4, nullable. Other versions leave it out. Default: `None`.
     pub group_instance_id: Option<Cow<'a, str>>,
+    /// `client.id` of the member.
+    ///
+    /// Versions 0 to 4.
     pub client_id: Cow<'a, str>,
+    /// Address that the member connects from, such as `/10.0.0.1`.
+    ///
+    /// Versions 0 to 4.
     pub client_host: Cow<'a, str>,
+    /// How long the member may take to rejoin the group, in ms, or -1 if unknown.
+    ///
+    /// Versions 1 to 4. Other versions leave it out. Default: `-1`.
     pub rebalance_timeout: i32,
+    /// Time without a heartbeat after which the member is removed, in ms.
+    ///
+    /// Versions 0 to 4.
     pub session_timeout: i32,
+    /// The member's data for the chosen protocol; consumers use `ConsumerProtocolSubscription`.
+    ///
+    /// Versions 0 to 4.
     pub subscription: Cow<'a, [u8]>,
+    /// The member's assignment in the format of the group's protocol type; consumers use `ConsumerProtocolAssignment`.
+    ///
+    /// Versions 0 to 4.
     pub assignment: Cow<'a, [u8]>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

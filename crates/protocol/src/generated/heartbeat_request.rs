@@ -6,10 +6,21 @@ use super::super::prelude::*;
 /// Keeps a member of a classic group alive.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HeartbeatRequest<'a> {
+    /// Id of the group.
+    ///
+    /// Versions 0 to 4.
     pub group_id: Cow<'a, str>,
+    /// Generation of the group, from the member's last `JoinGroup` response.
+    ///
+    /// Versions 0 to 4.
     pub generation_id: i32,
+    /// Id of the member within its group.
+    ///
+    /// Versions 0 to 4.
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 3 to 4, nullable. Other versions refuse any value but the default. Default: `None`.
     pub group_instance_id: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

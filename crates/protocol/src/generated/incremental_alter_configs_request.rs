@@ -6,8 +6,13 @@ use super::super::prelude::*;
 /// Sets, deletes, appends to or subtracts from single configuration entries.
 #[derive(Clone, Debug, PartialEq)]
 pub struct IncrementalAlterConfigsRequest<'a> {
+    /// The resources to change.
+    ///
+    /// Versions 0 to 1.
     pub resources: Vec<AlterConfigsResource<'a>>,
     /// Whether the request is only checked and changes nothing.
+    ///
+    /// Versions 0 to 1.
     pub validate_only: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -89,8 +94,17 @@ impl Request for IncrementalAlterConfigsRequest<'_> {
 /// A struct within [`IncrementalAlterConfigsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterConfigsResource<'a> {
+    /// Type of the resource: 2 topic, 4 broker, 8 broker's loggers, 16 client metrics, 32 group.
+    ///
+    /// Versions 0 to 1.
     pub resource_type: i8,
+    /// Name of the resource; for a broker its node id, or empty for the default of all brokers.
+    ///
+    /// Versions 0 to 1.
     pub resource_name: Cow<'a, str>,
+    /// The changes; other settings keep their values.
+    ///
+    /// Versions 0 to 1.
     pub configs: Vec<AlterableConfig<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -153,9 +167,17 @@ impl<'a> AlterConfigsResource<'a> {
 /// A struct within [`IncrementalAlterConfigsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterableConfig<'a> {
+    /// Name of the setting.
+    ///
+    /// Versions 0 to 1.
     pub name: Cow<'a, str>,
     /// 0 sets the value, 1 deletes it, 2 appends to the list, 3 removes from the list.
+    ///
+    /// Versions 0 to 1.
     pub config_operation: i8,
+    /// The value to set, append or remove; null to delete the setting.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub value: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

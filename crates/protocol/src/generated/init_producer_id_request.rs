@@ -7,14 +7,28 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct InitProducerIdRequest<'a> {
     /// Null for a producer that is idempotent but not transactional.
+    ///
+    /// Versions 0 to 6, nullable. Default: empty, not `None`.
     pub transactional_id: Option<Cow<'a, str>>,
     /// After this time the coordinator aborts an open transaction.
+    ///
+    /// Versions 0 to 6.
     pub transaction_timeout_ms: i32,
+    /// The producer's current id if it wants the next epoch, else -1.
+    ///
+    /// Versions 3 to 6. Other versions refuse any value but the default. Default: `-1`.
     pub producer_id: i64,
+    /// The producer's current epoch if it wants the next one, else -1.
+    ///
+    /// Versions 3 to 6. Other versions refuse any value but the default. Default: `-1`.
     pub producer_epoch: i16,
     /// Whether prepared transactions may stay open without a time limit (two-phase commit).
+    ///
+    /// Version 6. Other versions refuse any value but the default.
     pub enable2_pc: bool,
     /// Whether to leave a prepared transaction as it is (two-phase commit).
+    ///
+    /// Version 6. Other versions refuse any value but the default.
     pub keep_prepared_txn: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,14 +7,28 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct InitProducerIdResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 6.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 6.
     pub error_code: ErrorCode,
+    /// Id that the producer is to use, or -1 after an error.
+    ///
+    /// Versions 0 to 6. Default: `-1`.
     pub producer_id: i64,
+    /// Epoch of the producer; brokers refuse requests with an older one.
+    ///
+    /// Versions 0 to 6.
     pub producer_epoch: i16,
-    /// Of the producer's prepared transaction, or -1 if there is none.
+    /// Producer id of the prepared transaction, or -1 if there is none.
+    ///
+    /// Version 6. Other versions refuse any value but the default. Default: `-1`.
     pub ongoing_txn_producer_id: i64,
-    /// Of the producer's prepared transaction, or -1 if there is none.
+    /// Producer epoch of the prepared transaction, or -1 if there is none.
+    ///
+    /// Version 6. Other versions refuse any value but the default. Default: `-1`.
     pub ongoing_txn_producer_epoch: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

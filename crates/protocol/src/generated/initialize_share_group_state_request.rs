@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Sets the first state of share partitions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct InitializeShareGroupStateRequest<'a> {
+    /// Id of the share group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
+    /// The partitions that the request is about, by topic.
+    ///
+    /// Version 0.
     pub topics: Vec<InitializeStateData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -88,7 +94,13 @@ impl Request for InitializeShareGroupStateRequest<'_> {
 /// A struct within [`InitializeShareGroupStateRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct InitializeStateData<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Version 0.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -147,9 +159,17 @@ impl<'a> InitializeStateData<'a> {
 /// A struct within [`InitializeShareGroupStateRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition: i32,
     /// Epoch of the share partition's state; the share coordinator refuses requests with an older one.
+    ///
+    /// Version 0.
     pub state_epoch: i32,
+    /// First offset that the group has not finished with; -1 if it is not set yet.
+    ///
+    /// Version 0.
     pub start_offset: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,17 +6,37 @@ use super::super::prelude::*;
 /// Joins a classic group, and waits for its next generation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct JoinGroupRequest<'a> {
+    /// Id of the group.
+    ///
+    /// Versions 0 to 9.
     pub group_id: Cow<'a, str>,
+    /// Time without a heartbeat after which the member is removed, in ms.
+    ///
+    /// Versions 0 to 9.
     pub session_timeout_ms: i32,
     /// How long members may take to rejoin the group or to give up partitions.
+    ///
+    /// Versions 1 to 9. Other versions leave it out. Default: `-1`.
     pub rebalance_timeout_ms: i32,
     /// Id of the member; empty in its first request, as the coordinator chooses it.
+    ///
+    /// Versions 0 to 9.
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 5 to 9, nullable. Other versions refuse any value but the default. Default: `None`.
     pub group_instance_id: Option<Cow<'a, str>>,
     /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
+    ///
+    /// Versions 0 to 9.
     pub protocol_type: Cow<'a, str>,
+    /// The protocols that the member supports, the preferred one first.
+    ///
+    /// Versions 0 to 9.
     pub protocols: Vec<JoinGroupRequestProtocol<'a>>,
+    /// Why the member joins, for the broker's log; may be null.
+    ///
+    /// Versions 8 to 9, nullable. Other versions leave it out. Default: `None`.
     pub reason: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -124,7 +144,13 @@ impl Request for JoinGroupRequest<'_> {
 /// A struct within [`JoinGroupRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct JoinGroupRequestProtocol<'a> {
+    /// Name of the protocol; for consumers that of an assignor, such as `range`.
+    ///
+    /// Versions 0 to 9.
     pub name: Cow<'a, str>,
+    /// The member's data for the protocol; consumers use `ConsumerProtocolSubscription`.
+    ///
+    /// Versions 0 to 9.
     pub metadata: Cow<'a, [u8]>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,17 +7,40 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct JoinGroupResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 2 to 9. Other versions leave it out.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 9.
     pub error_code: ErrorCode,
+    /// Generation that the member has joined, or -1 after an error.
+    ///
+    /// Versions 0 to 9. Default: `-1`.
     pub generation_id: i32,
     /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
+    ///
+    /// Versions 7 to 9, nullable. Other versions leave it out. Default: `None`.
     pub protocol_type: Option<Cow<'a, str>>,
+    /// Name of the protocol that the group has chosen, such as `range`.
+    ///
+    /// Versions 0 to 9, nullable in versions 7 to 9. Default: empty, not `None`.
     pub protocol_name: Option<Cow<'a, str>>,
+    /// Member id of the group's leader, which computes the assignment.
+    ///
+    /// Versions 0 to 9.
     pub leader: Cow<'a, str>,
+    /// Whether the leader must not compute an assignment, because the group keeps its current one.
+    ///
+    /// Version 9. Other versions refuse any value but the default.
     pub skip_assignment: bool,
+    /// Id that the member must use in its further requests.
+    ///
+    /// Versions 0 to 9.
     pub member_id: Cow<'a, str>,
     /// All members of the group; empty unless this member is the group's leader.
+    ///
+    /// Versions 0 to 9.
     pub members: Vec<JoinGroupResponseMember<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -137,9 +160,17 @@ impl Response for JoinGroupResponse<'_> {
 /// A struct within [`JoinGroupResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct JoinGroupResponseMember<'a> {
+    /// Id of the member within its group.
+    ///
+    /// Versions 0 to 9.
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 5 to 9, nullable. Other versions leave it out. Default: `None`.
     pub group_instance_id: Option<Cow<'a, str>>,
+    /// The member's data for the protocol; consumers use `ConsumerProtocolSubscription`.
+    ///
+    /// Versions 0 to 9.
     pub metadata: Cow<'a, [u8]>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

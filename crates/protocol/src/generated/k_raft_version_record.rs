@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// The `kraft.version` of the quorum, in a control batch of the metadata log.
 #[derive(Clone, Debug, PartialEq)]
 pub struct KRaftVersionRecord<'a> {
+    /// Version in which this record is encoded.
+    ///
+    /// Version 0.
     pub version: i16,
+    /// Level of `kraft.version`: 0 for a fixed set of voters, 1 for one that can change.
+    ///
+    /// Version 0.
     pub k_raft_version: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

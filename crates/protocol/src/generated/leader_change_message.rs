@@ -6,10 +6,21 @@ use super::super::prelude::*;
 /// First control record of an epoch in the metadata log: who leads, and who voted for it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct LeaderChangeMessage<'a> {
+    /// Version in which this record is encoded.
+    ///
+    /// Versions 0 to 1.
     pub version: i16,
+    /// Node id of the epoch's leader.
+    ///
+    /// Versions 0 to 1.
     pub leader_id: i32,
+    /// All voters of the quorum.
+    ///
+    /// Versions 0 to 1.
     pub voters: Vec<Voter<'a>>,
     /// The voters that voted for the leader.
+    ///
+    /// Versions 0 to 1.
     pub granting_voters: Vec<Voter<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -83,8 +94,13 @@ impl<'a> LeaderChangeMessage<'a> {
 /// A struct within [`LeaderChangeMessage`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Voter<'a> {
+    /// Node id of the voter.
+    ///
+    /// Versions 0 to 1.
     pub voter_id: i32,
     /// Id of the voter's metadata directory; a voter that lost its disk has a new one.
+    ///
+    /// Version 1. Other versions refuse any value but the default.
     pub voter_directory_id: Uuid,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

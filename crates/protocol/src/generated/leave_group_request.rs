@@ -6,8 +6,17 @@ use super::super::prelude::*;
 /// Removes members from a classic group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct LeaveGroupRequest<'a> {
+    /// Id of the group.
+    ///
+    /// Versions 0 to 5.
     pub group_id: Cow<'a, str>,
+    /// Id of the member within its group.
+    ///
+    /// Versions 0 to 2. Other versions refuse any value but the default.
     pub member_id: Cow<'a, str>,
+    /// The members to remove.
+    ///
+    /// Versions 3 to 5. Other versions refuse any value but the default.
     pub members: Vec<MemberIdentity<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -97,9 +106,17 @@ impl Request for LeaveGroupRequest<'_> {
 /// A struct within [`LeaveGroupRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct MemberIdentity<'a> {
+    /// Id of the member; may be empty if `group_instance_id` is set.
+    ///
+    /// Versions 3 to 5.
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 3 to 5, nullable. Default: `None`.
     pub group_instance_id: Option<Cow<'a, str>>,
+    /// Why the member leaves, for the broker's log; may be null.
+    ///
+    /// Version 5, nullable. Other versions leave it out. Default: `None`.
     pub reason: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

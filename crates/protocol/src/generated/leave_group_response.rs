@@ -7,9 +7,16 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct LeaveGroupResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 5. Other versions leave it out.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 5.
     pub error_code: ErrorCode,
+    /// The result for each member.
+    ///
+    /// Versions 3 to 5. Other versions refuse any value but the default.
     pub members: Vec<MemberResponse<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -110,10 +117,17 @@ impl Response for LeaveGroupResponse<'_> {
 /// A struct within [`LeaveGroupResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct MemberResponse<'a> {
+    /// Id of the member within its group.
+    ///
+    /// Versions 3 to 5.
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 3 to 5, nullable. Default: empty, not `None`.
     pub group_instance_id: Option<Cow<'a, str>>,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 3 to 5.
     pub error_code: ErrorCode,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,8 +6,17 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: a committed offset, in the oldest form.
 #[derive(Clone, Debug, PartialEq)]
 pub struct LegacyOffsetCommitValue<'a> {
+    /// Offset of the next record that the group is to read.
+    ///
+    /// Version 0.
     pub offset: i64,
+    /// Text of the application's own that was committed with the offset.
+    ///
+    /// Version 0.
     pub metadata: Cow<'a, str>,
+    /// When the offset was committed, in ms since 1970.
+    ///
+    /// Version 0.
     pub commit_timestamp: i64,
 }
 

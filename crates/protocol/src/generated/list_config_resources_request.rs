@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Asks which resources of given types have configuration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListConfigResourcesRequest<'a> {
+    /// The types to list: 2 topic, 4 broker, 8 broker's loggers, 16 client metrics, 32 group; empty for all. Version 0 lists client metrics.
+    ///
+    /// Version 1. Other versions refuse any value but the default.
     pub resource_types: Vec<i8>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

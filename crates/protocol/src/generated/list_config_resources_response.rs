@@ -7,9 +7,16 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListConfigResourcesResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 1.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
+    /// The resources of the requested types.
+    ///
+    /// Versions 0 to 1.
     pub config_resources: Vec<ConfigResource<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -103,7 +110,13 @@ impl Response for ListConfigResourcesResponse<'_> {
 /// A struct within [`ListConfigResourcesResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConfigResource<'a> {
+    /// Name of the resource; for a broker its node id, or empty for the default of all brokers.
+    ///
+    /// Versions 0 to 1.
     pub resource_name: Cow<'a, str>,
+    /// Type of the resource: 2 topic, 4 broker, 8 broker's loggers, 16 client metrics, 32 group.
+    ///
+    /// Version 1. Other versions leave it out. Default: `16`.
     pub resource_type: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Asks which groups a broker coordinates.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListGroupsRequest<'a> {
+    /// Lists only groups in these states, such as `Stable`; empty for all.
+    ///
+    /// Versions 4 to 5. Other versions refuse any value but the default.
     pub states_filter: Vec<Cow<'a, str>>,
+    /// Lists only groups of these types, such as `consumer`; empty for all.
+    ///
+    /// Version 5. Other versions refuse any value but the default.
     pub types_filter: Vec<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,9 +7,16 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListGroupsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 5. Other versions leave it out.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 5.
     pub error_code: ErrorCode,
+    /// The groups that this broker coordinates and that match the filters.
+    ///
+    /// Versions 0 to 5.
     pub groups: Vec<ListedGroup<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -103,10 +110,21 @@ impl Response for ListGroupsResponse<'_> {
 /// A struct within [`ListGroupsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListedGroup<'a> {
+    /// Id of the group.
+    ///
+    /// Versions 0 to 5.
     pub group_id: Cow<'a, str>,
     /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
+    ///
+    /// Versions 0 to 5.
     pub protocol_type: Cow<'a, str>,
+    /// State of the group, such as `Stable` or `Empty`.
+    ///
+    /// Versions 4 to 5. Other versions leave it out.
     pub group_state: Cow<'a, str>,
+    /// Type of the group: `classic`, `consumer`, `share` or `streams`.
+    ///
+    /// Version 5. Other versions leave it out.
     pub group_type: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,12 +6,21 @@ use super::super::prelude::*;
 /// Asks for the first, last or a timestamp's offset of partitions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListOffsetsRequest<'a> {
-    /// Node id of the follower that fetches; -1 for a consumer.
+    /// Node id of the follower that asks; -1 for a consumer, -2 for a tool that may ask any replica.
+    ///
+    /// Versions 1 to 11.
     pub replica_id: i32,
     /// Isolation level of the consumer: 0 `read_uncommitted`, 1 `read_committed`.
+    ///
+    /// Versions 2 to 11. Other versions refuse any value but the default.
     pub isolation_level: i8,
+    /// The partitions that the request is about, by topic.
+    ///
+    /// Versions 1 to 11.
     pub topics: Vec<ListOffsetsTopic<'a>>,
     /// How long the broker may wait before it responds.
+    ///
+    /// Versions 10 to 11. Other versions leave it out.
     pub timeout_ms: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -103,7 +112,13 @@ impl Request for ListOffsetsRequest<'_> {
 /// A struct within [`ListOffsetsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListOffsetsTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 1 to 11.
     pub name: Cow<'a, str>,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Versions 1 to 11.
     pub partitions: Vec<ListOffsetsPartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -162,10 +177,17 @@ impl<'a> ListOffsetsTopic<'a> {
 /// A struct within [`ListOffsetsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListOffsetsPartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 1 to 11.
     pub partition_index: i32,
     /// Leader epoch that the sender knows, which the broker compares with its own; -1 skips the check.
+    ///
+    /// Versions 4 to 11. Other versions leave it out. Default: `-1`.
     pub current_leader_epoch: i32,
     /// Timestamp to search for, in ms, or one of: -1 latest offset, -2 earliest, -3 that of the largest timestamp, -4 earliest local, -5 latest tiered, -6 earliest not yet tiered.
+    ///
+    /// Versions 1 to 11.
     pub timestamp: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListOffsetsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 2 to 11. Other versions leave it out.
     pub throttle_time_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Versions 1 to 11.
     pub topics: Vec<ListOffsetsTopicResponse<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -101,7 +106,13 @@ impl Response for ListOffsetsResponse<'_> {
 /// A struct within [`ListOffsetsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListOffsetsTopicResponse<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 1 to 11.
     pub name: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Versions 1 to 11.
     pub partitions: Vec<ListOffsetsPartitionResponse<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -160,13 +171,25 @@ impl<'a> ListOffsetsTopicResponse<'a> {
 /// A struct within [`ListOffsetsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListOffsetsPartitionResponse<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 1 to 11.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 11.
     pub error_code: ErrorCode,
     /// Timestamp of the record at that offset, or -1 if there is none.
+    ///
+    /// Versions 1 to 11. Default: `-1`.
     pub timestamp: i64,
     /// The offset that was found, or -1 if there is none.
+    ///
+    /// Versions 1 to 11. Default: `-1`.
     pub offset: i64,
+    /// Leader epoch of the record at that offset, or -1 if unknown.
+    ///
+    /// Versions 4 to 11. Other versions refuse any value but the default. Default: `-1`.
     pub leader_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

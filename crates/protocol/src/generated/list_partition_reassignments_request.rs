@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListPartitionReassignmentsRequest<'a> {
     /// How long the broker may wait before it responds.
+    ///
+    /// Version 0. Default: `60000`.
     pub timeout_ms: i32,
+    /// The partitions to report on, by topic; null for all.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub topics: Option<Vec<ListPartitionReassignmentsTopics<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -89,7 +94,13 @@ impl Request for ListPartitionReassignmentsRequest<'_> {
 /// A struct within [`ListPartitionReassignmentsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListPartitionReassignmentsTopics<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Version 0.
     pub partition_indexes: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,11 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListPartitionReassignmentsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Version 0.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// The partitions that are being moved, by topic.
+    ///
+    /// Version 0.
     pub topics: Vec<OngoingTopicReassignment<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -109,7 +118,13 @@ impl Response for ListPartitionReassignmentsResponse<'_> {
 /// A struct within [`ListPartitionReassignmentsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OngoingTopicReassignment<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// The partitions that are being moved.
+    ///
+    /// Version 0.
     pub partitions: Vec<OngoingPartitionReassignment<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -168,11 +183,21 @@ impl<'a> OngoingTopicReassignment<'a> {
 /// A struct within [`ListPartitionReassignmentsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OngoingPartitionReassignment<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition_index: i32,
+    /// Node ids of all replicas, including those that are being added or removed.
+    ///
+    /// Version 0.
     pub replicas: Vec<i32>,
     /// Replicas that a reassignment is adding.
+    ///
+    /// Version 0.
     pub adding_replicas: Vec<i32>,
     /// Replicas that a reassignment is removing.
+    ///
+    /// Version 0.
     pub removing_replicas: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,9 +6,21 @@ use super::super::prelude::*;
 /// Asks which transactions a broker coordinates.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListTransactionsRequest<'a> {
+    /// Lists only transactions in these states, such as `Ongoing`; empty for all.
+    ///
+    /// Versions 0 to 2.
     pub state_filters: Vec<Cow<'a, str>>,
+    /// Lists only the transactions of these producer ids; empty for all.
+    ///
+    /// Versions 0 to 2.
     pub producer_id_filters: Vec<i64>,
+    /// Lists only transactions that have run for longer than so many ms; -1 for all.
+    ///
+    /// Versions 1 to 2. Other versions refuse any value but the default. Default: `-1`.
     pub duration_filter: i64,
+    /// Lists only transactional ids that match this regular expression (RE2); null or empty for all.
+    ///
+    /// Version 2, nullable. Other versions refuse any value but the default. Default: `None`.
     pub transactional_id_pattern: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

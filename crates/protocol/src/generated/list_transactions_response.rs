@@ -7,10 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListTransactionsResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 2.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 2.
     pub error_code: ErrorCode,
+    /// The states in the request's filter that the broker does not know.
+    ///
+    /// Versions 0 to 2.
     pub unknown_state_filters: Vec<Cow<'a, str>>,
+    /// The transactional ids that this broker coordinates and that match the filters.
+    ///
+    /// Versions 0 to 2.
     pub transaction_states: Vec<TransactionState<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -108,8 +118,17 @@ impl Response for ListTransactionsResponse<'_> {
 /// A struct within [`ListTransactionsResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TransactionState<'a> {
+    /// `transactional.id` of the producer.
+    ///
+    /// Versions 0 to 2.
     pub transactional_id: Cow<'a, str>,
+    /// Id of the producer, from `InitProducerId`.
+    ///
+    /// Versions 0 to 2.
     pub producer_id: i64,
+    /// State of the transaction, such as `Ongoing` or `CompleteCommit`.
+    ///
+    /// Versions 0 to 2.
     pub transaction_state: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

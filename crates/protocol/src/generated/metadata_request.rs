@@ -6,11 +6,21 @@ use super::super::prelude::*;
 /// Asks which topics and brokers there are, and who leads each partition.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MetadataRequest<'a> {
-    /// The topics; null for all.
+    /// The topics; null for all. At version 0, an empty list means all.
+    ///
+    /// Versions 0 to 13, nullable in versions 1 to 13. Default: empty, not `None`.
     pub topics: Option<Vec<MetadataRequestTopic<'a>>>,
     /// Whether to create topics that do not exist, if the broker's configuration allows it.
+    ///
+    /// Versions 4 to 13. Other versions refuse any value but the default. Default: `true`.
     pub allow_auto_topic_creation: bool,
+    /// Whether to return the operations that the client may perform on the cluster.
+    ///
+    /// Versions 8 to 10. Other versions refuse any value but the default.
     pub include_cluster_authorized_operations: bool,
+    /// Whether to return the operations that the client may perform on each topic.
+    ///
+    /// Versions 8 to 13. Other versions refuse any value but the default.
     pub include_topic_authorized_operations: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -106,7 +116,13 @@ impl Request for MetadataRequest<'_> {
 /// A struct within [`MetadataRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct MetadataRequestTopic<'a> {
+    /// Id of the topic, which brokers accept from version 12; zero to ask by name.
+    ///
+    /// Versions 10 to 13. Other versions leave it out.
     pub topic_id: Uuid,
+    /// Name of the topic; null to ask by id, which brokers accept from version 12.
+    ///
+    /// Versions 0 to 13, nullable in versions 10 to 13. Default: empty, not `None`.
     pub name: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,14 +7,32 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct MetadataResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 3 to 13. Other versions leave it out.
     pub throttle_time_ms: i32,
+    /// The live brokers, with their addresses on the listener that the client has connected to.
+    ///
+    /// Versions 0 to 13.
     pub brokers: Vec<MetadataResponseBroker<'a>>,
+    /// Id of the cluster, or null if it is unknown.
+    ///
+    /// Versions 2 to 13, nullable. Other versions leave it out. Default: `None`.
     pub cluster_id: Option<Cow<'a, str>>,
+    /// Node id of a broker that accepts requests for the controller, or -1 if there is none.
+    ///
+    /// Versions 1 to 13. Other versions leave it out. Default: `-1`.
     pub controller_id: i32,
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 13.
     pub topics: Vec<MetadataResponseTopic<'a>>,
     /// Bit field of the ACL operations that the client may perform; the smallest int32 if it was not requested.
+    ///
+    /// Versions 8 to 10. Other versions refuse any value but the default. Default: `-2147483648`.
     pub cluster_authorized_operations: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 13. Other versions leave it out.
     pub error_code: ErrorCode,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -134,9 +152,21 @@ impl Response for MetadataResponse<'_> {
 /// A struct within [`MetadataResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct MetadataResponseBroker<'a> {
+    /// Id of the node.
+    ///
+    /// Versions 0 to 13.
     pub node_id: i32,
+    /// Host name or IP address.
+    ///
+    /// Versions 0 to 13.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Versions 0 to 13.
     pub port: i32,
+    /// Rack of the node, or null if it has none.
+    ///
+    /// Versions 1 to 13, nullable. Other versions leave it out. Default: `None`.
     pub rack: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -203,13 +233,29 @@ impl<'a> MetadataResponseBroker<'a> {
 /// A struct within [`MetadataResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct MetadataResponseTopic<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 13.
     pub error_code: ErrorCode,
+    /// Name of the topic; null if the request had an id that is unknown.
+    ///
+    /// Versions 0 to 13, nullable in versions 12 to 13. Default: empty, not `None`.
     pub name: Option<Cow<'a, str>>,
+    /// Id of the topic, or zero if it is unknown.
+    ///
+    /// Versions 10 to 13. Other versions leave it out.
     pub topic_id: Uuid,
+    /// Whether the brokers keep their own state in the topic, as in `__consumer_offsets`.
+    ///
+    /// Versions 1 to 13. Other versions leave it out.
     pub is_internal: bool,
+    /// The partitions of the topic, with their leaders and replicas.
+    ///
+    /// Versions 0 to 13.
     pub partitions: Vec<MetadataResponsePartition<'a>>,
     /// Bit field of the ACL operations that the client may perform; the smallest int32 if it was not requested.
+    ///
+    /// Versions 8 to 13. Other versions refuse any value but the default. Default: `-2147483648`.
     pub topic_authorized_operations: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -286,16 +332,33 @@ impl<'a> MetadataResponseTopic<'a> {
 /// A struct within [`MetadataResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct MetadataResponsePartition<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 13.
     pub error_code: ErrorCode,
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 13.
     pub partition_index: i32,
     /// Node id of the leader, or -1 if there is none.
+    ///
+    /// Versions 0 to 13.
     pub leader_id: i32,
+    /// Leader epoch of the partition; increases with every change of leader.
+    ///
+    /// Versions 7 to 13. Other versions leave it out. Default: `-1`.
     pub leader_epoch: i32,
+    /// Node ids of all replicas, the preferred leader first.
+    ///
+    /// Versions 0 to 13.
     pub replica_nodes: Vec<i32>,
     /// In-sync replicas.
+    ///
+    /// Versions 0 to 13.
     pub isr_nodes: Vec<i32>,
     /// Replicas that are offline.
+    ///
+    /// Versions 5 to 13. Other versions leave it out.
     pub offline_replicas: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

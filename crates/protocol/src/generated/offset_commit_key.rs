@@ -6,8 +6,17 @@ use super::super::prelude::*;
 /// Key of a coordinator's record: a committed offset.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetCommitKey<'a> {
+    /// Id of the group.
+    ///
+    /// Version 0.
     pub group: Cow<'a, str>,
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub topic: Cow<'a, str>,
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition: i32,
 }
 

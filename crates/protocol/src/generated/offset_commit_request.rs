@@ -6,14 +6,29 @@ use super::super::prelude::*;
 /// Stores the offsets up to which a group has consumed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetCommitRequest<'a> {
+    /// Id of the group.
+    ///
+    /// Versions 2 to 10.
     pub group_id: Cow<'a, str>,
     /// Generation of a classic group, or epoch of the member in a group of the new protocol; -1 for commits from outside the group.
+    ///
+    /// Versions 2 to 10. Default: `-1`.
     pub generation_id_or_member_epoch: i32,
+    /// Id of the member; empty for commits from outside the group.
+    ///
+    /// Versions 2 to 10.
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 7 to 10, nullable. Other versions refuse any value but the default. Default: `None`.
     pub group_instance_id: Option<Cow<'a, str>>,
     /// How long the offsets are kept, in ms; -1 for the broker's setting.
+    ///
+    /// Versions 2 to 4. Other versions leave it out. Default: `-1`.
     pub retention_time_ms: i64,
+    /// The offsets to commit, by topic.
+    ///
+    /// Versions 2 to 10.
     pub topics: Vec<OffsetCommitRequestTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -113,8 +128,17 @@ impl Request for OffsetCommitRequest<'_> {
 /// A struct within [`OffsetCommitRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetCommitRequestTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 2 to 9. Other versions leave it out.
     pub name: Cow<'a, str>,
+    /// Id of the topic, from `Metadata`.
+    ///
+    /// Version 10. Other versions leave it out.
     pub topic_id: Uuid,
+    /// The offsets to commit, by partition.
+    ///
+    /// Versions 2 to 10.
     pub partitions: Vec<OffsetCommitRequestPartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -177,9 +201,21 @@ impl<'a> OffsetCommitRequestTopic<'a> {
 /// A struct within [`OffsetCommitRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetCommitRequestPartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 2 to 10.
     pub partition_index: i32,
+    /// Offset of the next record that the group is to read.
+    ///
+    /// Versions 2 to 10.
     pub committed_offset: i64,
+    /// Leader epoch of the last consumed record, or -1 if unknown.
+    ///
+    /// Versions 6 to 10. Other versions leave it out. Default: `-1`.
     pub committed_leader_epoch: i32,
+    /// Text of the application's own that is stored with the offset, or null.
+    ///
+    /// Versions 2 to 10, nullable. Default: empty, not `None`.
     pub committed_metadata: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetCommitResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 3 to 10. Other versions leave it out.
     pub throttle_time_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Versions 2 to 10.
     pub topics: Vec<OffsetCommitResponseTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -101,8 +106,17 @@ impl Response for OffsetCommitResponse<'_> {
 /// A struct within [`OffsetCommitResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetCommitResponseTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 2 to 9. Other versions leave it out.
     pub name: Cow<'a, str>,
+    /// Id of the topic.
+    ///
+    /// Version 10. Other versions leave it out.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Versions 2 to 10.
     pub partitions: Vec<OffsetCommitResponsePartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -165,8 +179,13 @@ impl<'a> OffsetCommitResponseTopic<'a> {
 /// A struct within [`OffsetCommitResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetCommitResponsePartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 2 to 10.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 2 to 10.
     pub error_code: ErrorCode,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,11 +6,29 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: a committed offset.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetCommitValue<'a> {
+    /// Offset of the next record that the group is to read.
+    ///
+    /// Versions 0 to 4.
     pub offset: i64,
+    /// Leader epoch of the last consumed record, or -1 if unknown.
+    ///
+    /// Versions 3 to 4. Other versions leave it out. Default: `-1`.
     pub leader_epoch: i32,
+    /// Text of the application's own that was committed with the offset.
+    ///
+    /// Versions 0 to 4.
     pub metadata: Cow<'a, str>,
+    /// When the offset was committed, in ms since 1970.
+    ///
+    /// Versions 0 to 4.
     pub commit_timestamp: i64,
+    /// When the offset expires, in ms since 1970; -1 for the broker's retention.
+    ///
+    /// Version 1. Other versions leave it out. Default: `-1`.
     pub expire_timestamp: i64,
+    /// Id of the topic, or zero if it is unknown.
+    ///
+    /// Version 4, tagged. Other versions leave it out.
     pub topic_id: Uuid,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Deletes committed offsets of a group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetDeleteRequest<'a> {
+    /// Id of the group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
+    /// The partitions whose offsets are deleted, by topic.
+    ///
+    /// Version 0.
     pub topics: Vec<OffsetDeleteRequestTopic<'a>>,
 }
 
@@ -80,7 +86,13 @@ impl Request for OffsetDeleteRequest<'_> {
 /// A struct within [`OffsetDeleteRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetDeleteRequestTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Version 0.
     pub partitions: Vec<OffsetDeleteRequestPartition>,
 }
 
@@ -131,6 +143,9 @@ impl<'a> OffsetDeleteRequestTopic<'a> {
 /// A struct within [`OffsetDeleteRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetDeleteRequestPartition {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition_index: i32,
 }
 

@@ -6,10 +6,17 @@ use super::super::prelude::*;
 /// Answer to `OffsetDelete`: the result for each partition.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetDeleteResponse<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// How long the client is throttled because of a quota.
+    ///
+    /// Version 0.
     pub throttle_time_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Version 0.
     pub topics: Vec<OffsetDeleteResponseTopic<'a>>,
 }
 
@@ -100,7 +107,13 @@ impl Response for OffsetDeleteResponse<'_> {
 /// A struct within [`OffsetDeleteResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetDeleteResponseTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Version 0.
     pub partitions: Vec<OffsetDeleteResponsePartition>,
 }
 
@@ -151,8 +164,13 @@ impl<'a> OffsetDeleteResponseTopic<'a> {
 /// A struct within [`OffsetDeleteResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetDeleteResponsePartition {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
 }
 

@@ -6,10 +6,21 @@ use super::super::prelude::*;
 /// Asks for the committed offsets of groups.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetFetchRequest<'a> {
+    /// Id of the group.
+    ///
+    /// Versions 1 to 7. Other versions refuse any value but the default.
     pub group_id: Cow<'a, str>,
+    /// The partitions whose offsets are wanted, by topic; null for all that have one.
+    ///
+    /// Versions 1 to 7, nullable in versions 2 to 7. Other versions refuse any value but the default. Default: empty, not `None`.
     pub topics: Option<Vec<OffsetFetchRequestTopic<'a>>>,
+    /// The groups whose offsets are wanted.
+    ///
+    /// Versions 8 to 10. Other versions refuse any value but the default.
     pub groups: Vec<OffsetFetchRequestGroup<'a>>,
     /// Whether to fail for offsets that an open transaction may still change.
+    ///
+    /// Versions 7 to 10. Other versions refuse any value but the default.
     pub require_stable: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -107,7 +118,13 @@ impl Request for OffsetFetchRequest<'_> {
 /// A struct within [`OffsetFetchRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetFetchRequestTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 1 to 7.
     pub name: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 1 to 7.
     pub partition_indexes: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -170,10 +187,21 @@ impl<'a> OffsetFetchRequestTopic<'a> {
 /// A struct within [`OffsetFetchRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetFetchRequestGroup<'a> {
+    /// Id of the group.
+    ///
+    /// Versions 8 to 10.
     pub group_id: Cow<'a, str>,
+    /// Id of the member in a group of the new protocol; null for requests from outside the group.
+    ///
+    /// Versions 9 to 10, nullable. Other versions leave it out. Default: `None`.
     pub member_id: Option<Cow<'a, str>>,
     /// Epoch of the member; the coordinator refuses requests with an older one.
+    ///
+    /// Versions 9 to 10. Other versions leave it out. Default: `-1`.
     pub member_epoch: i32,
+    /// The partitions whose offsets are wanted, by topic; null for all that have one.
+    ///
+    /// Versions 8 to 10, nullable. Default: empty, not `None`.
     pub topics: Option<Vec<OffsetFetchRequestTopics<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -244,8 +272,17 @@ impl<'a> OffsetFetchRequestGroup<'a> {
 /// A struct within [`OffsetFetchRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetFetchRequestTopics<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 8 to 9. Other versions leave it out.
     pub name: Cow<'a, str>,
+    /// Id of the topic, from `Metadata`.
+    ///
+    /// Version 10. Other versions leave it out.
     pub topic_id: Uuid,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 8 to 10.
     pub partition_indexes: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

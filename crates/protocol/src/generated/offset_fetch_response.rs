@@ -7,10 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetFetchResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 3 to 10. Other versions leave it out.
     pub throttle_time_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Versions 1 to 7. Other versions refuse any value but the default.
     pub topics: Vec<OffsetFetchResponseTopic<'a>>,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 2 to 7. Other versions leave it out.
     pub error_code: ErrorCode,
+    /// The result for each group.
+    ///
+    /// Versions 8 to 10. Other versions refuse any value but the default.
     pub groups: Vec<OffsetFetchResponseGroup<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -131,7 +141,13 @@ impl Response for OffsetFetchResponse<'_> {
 /// A struct within [`OffsetFetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetFetchResponseTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 1 to 7.
     pub name: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Versions 1 to 7.
     pub partitions: Vec<OffsetFetchResponsePartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -194,12 +210,25 @@ impl<'a> OffsetFetchResponseTopic<'a> {
 /// A struct within [`OffsetFetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetFetchResponsePartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 1 to 7.
     pub partition_index: i32,
     /// The committed offset, or -1 if there is none.
+    ///
+    /// Versions 1 to 7.
     pub committed_offset: i64,
+    /// Leader epoch of the last consumed record, or -1 if unknown.
+    ///
+    /// Versions 5 to 7. Other versions leave it out. Default: `-1`.
     pub committed_leader_epoch: i32,
+    /// Text of the application's own that was committed with the offset.
+    ///
+    /// Versions 1 to 7, nullable. Default: empty, not `None`.
     pub metadata: Option<Cow<'a, str>>,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 7.
     pub error_code: ErrorCode,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -278,9 +307,17 @@ impl<'a> OffsetFetchResponsePartition<'a> {
 /// A struct within [`OffsetFetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetFetchResponseGroup<'a> {
+    /// Id of the group.
+    ///
+    /// Versions 8 to 10.
     pub group_id: Cow<'a, str>,
+    /// The results, by topic.
+    ///
+    /// Versions 8 to 10.
     pub topics: Vec<OffsetFetchResponseTopics<'a>>,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 8 to 10.
     pub error_code: ErrorCode,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -349,8 +386,17 @@ impl<'a> OffsetFetchResponseGroup<'a> {
 /// A struct within [`OffsetFetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetFetchResponseTopics<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 8 to 9. Other versions leave it out.
     pub name: Cow<'a, str>,
+    /// Id of the topic.
+    ///
+    /// Version 10. Other versions leave it out.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Versions 8 to 10.
     pub partitions: Vec<OffsetFetchResponsePartitions<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -415,12 +461,25 @@ impl<'a> OffsetFetchResponseTopics<'a> {
 /// A struct within [`OffsetFetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetFetchResponsePartitions<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 8 to 10.
     pub partition_index: i32,
     /// The committed offset, or -1 if there is none.
+    ///
+    /// Versions 8 to 10.
     pub committed_offset: i64,
+    /// Leader epoch of the last consumed record, or -1 if unknown.
+    ///
+    /// Versions 8 to 10. Default: `-1`.
     pub committed_leader_epoch: i32,
+    /// Text of the application's own that was committed with the offset.
+    ///
+    /// Versions 8 to 10, nullable. Default: empty, not `None`.
     pub metadata: Option<Cow<'a, str>>,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 8 to 10.
     pub error_code: ErrorCode,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

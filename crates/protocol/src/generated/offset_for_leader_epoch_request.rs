@@ -6,8 +6,13 @@ use super::super::prelude::*;
 /// Asks where leader epochs end, to find where logs diverge.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetForLeaderEpochRequest<'a> {
-    /// Node id of the follower that fetches; -1 for a consumer.
+    /// Node id of the follower that asks; -1 for a consumer, -2 for a tool that may ask any replica.
+    ///
+    /// Versions 3 to 4. Other versions leave it out. Default: `-2`.
     pub replica_id: i32,
+    /// The partitions that the request is about, by topic.
+    ///
+    /// Versions 2 to 4.
     pub topics: Vec<OffsetForLeaderTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -89,7 +94,13 @@ impl Request for OffsetForLeaderEpochRequest<'_> {
 /// A struct within [`OffsetForLeaderEpochRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetForLeaderTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 2 to 4.
     pub topic: Cow<'a, str>,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Versions 2 to 4.
     pub partitions: Vec<OffsetForLeaderPartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -148,9 +159,17 @@ impl<'a> OffsetForLeaderTopic<'a> {
 /// A struct within [`OffsetForLeaderEpochRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetForLeaderPartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 2 to 4.
     pub partition: i32,
     /// Leader epoch that the sender knows, which the broker compares with its own; -1 skips the check.
+    ///
+    /// Versions 2 to 4. Default: `-1`.
     pub current_leader_epoch: i32,
+    /// The epoch whose end is wanted.
+    ///
+    /// Versions 2 to 4.
     pub leader_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetForLeaderEpochResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 2 to 4.
     pub throttle_time_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Versions 2 to 4.
     pub topics: Vec<OffsetForLeaderTopicResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -101,7 +106,13 @@ impl Response for OffsetForLeaderEpochResponse<'_> {
 /// A struct within [`OffsetForLeaderEpochResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetForLeaderTopicResult<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 2 to 4.
     pub topic: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Versions 2 to 4.
     pub partitions: Vec<EpochEndOffset<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -160,11 +171,21 @@ impl<'a> OffsetForLeaderTopicResult<'a> {
 /// A struct within [`OffsetForLeaderEpochResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct EpochEndOffset<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 2 to 4.
     pub error_code: ErrorCode,
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 2 to 4.
     pub partition: i32,
+    /// Newest epoch in the log that is not above the requested one, or -1 if unknown.
+    ///
+    /// Versions 2 to 4. Default: `-1`.
     pub leader_epoch: i32,
     /// The offset after the last record of the epoch, or -1 if unknown.
+    ///
+    /// Versions 2 to 4. Default: `-1`.
     pub end_offset: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,24 +6,49 @@ use super::super::prelude::*;
 /// A change to a partition; only the changed fields are set.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionChangeRecord<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 2. Default: `-1`.
     pub partition_id: i32,
+    /// Id of the topic.
+    ///
+    /// Versions 0 to 2.
     pub topic_id: Uuid,
-    /// In-sync replicas.
+    /// Node ids of the new in-sync replicas; null if they do not change.
+    ///
+    /// Versions 0 to 2, nullable, tagged. Default: `None`.
     pub isr: Option<Vec<i32>>,
     /// Node id of the new leader; -1 for none, -2 if the leader does not change.
+    ///
+    /// Versions 0 to 2, tagged. Default: `-2`.
     pub leader: i32,
+    /// Node ids of the new replicas, the preferred leader first; null if they do not change.
+    ///
+    /// Versions 0 to 2, nullable, tagged. Default: `None`.
     pub replicas: Option<Vec<i32>>,
     /// Replicas that a reassignment is removing.
+    ///
+    /// Versions 0 to 2, nullable, tagged. Default: `None`.
     pub removing_replicas: Option<Vec<i32>>,
     /// Replicas that a reassignment is adding.
+    ///
+    /// Versions 0 to 2, nullable, tagged. Default: `None`.
     pub adding_replicas: Option<Vec<i32>>,
     /// 1 after an unclean election until the leader has recovered, else 0; -1 if it does not change.
+    ///
+    /// Versions 0 to 2, tagged. Default: `-1`.
     pub leader_recovery_state: i8,
     /// Ids of the log directories that the replicas are in, in the order of the replicas.
+    ///
+    /// Versions 1 to 2, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub directories: Option<Vec<Uuid>>,
     /// Replicas that left the in-sync set when it fell below its minimum size, and may still become leader.
+    ///
+    /// Version 2, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub eligible_leader_replicas: Option<Vec<i32>>,
     /// The last replicas that were eligible; an unclean election chooses from them.
+    ///
+    /// Version 2, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub last_known_elr: Option<Vec<i32>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,27 +6,57 @@ use super::super::prelude::*;
 /// A partition exists, with its replicas and leader.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionRecord<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 2. Default: `-1`.
     pub partition_id: i32,
+    /// Id of the topic.
+    ///
+    /// Versions 0 to 2.
     pub topic_id: Uuid,
+    /// Node ids of all replicas, the preferred leader first.
+    ///
+    /// Versions 0 to 2.
     pub replicas: Vec<i32>,
     /// In-sync replicas.
+    ///
+    /// Versions 0 to 2.
     pub isr: Vec<i32>,
     /// Replicas that a reassignment is removing.
+    ///
+    /// Versions 0 to 2.
     pub removing_replicas: Vec<i32>,
     /// Replicas that a reassignment is adding.
+    ///
+    /// Versions 0 to 2.
     pub adding_replicas: Vec<i32>,
     /// Node id of the leader, or -1 if there is none.
+    ///
+    /// Versions 0 to 2. Default: `-1`.
     pub leader: i32,
     /// 1 after an unclean election until the leader has recovered, else 0.
+    ///
+    /// Versions 0 to 2, tagged.
     pub leader_recovery_state: i8,
+    /// Leader epoch of the partition; increases with every change of leader.
+    ///
+    /// Versions 0 to 2. Default: `-1`.
     pub leader_epoch: i32,
     /// Increases with every change of the partition's leader or replicas.
+    ///
+    /// Versions 0 to 2. Default: `-1`.
     pub partition_epoch: i32,
     /// Ids of the log directories that the replicas are in, in the order of the replicas.
+    ///
+    /// Versions 1 to 2. Other versions refuse any value but the default.
     pub directories: Vec<Uuid>,
     /// Replicas that left the in-sync set when it fell below its minimum size, and may still become leader.
+    ///
+    /// Version 2, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub eligible_leader_replicas: Option<Vec<i32>>,
     /// The last replicas that were eligible; an unclean election chooses from them.
+    ///
+    /// Version 2, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub last_known_elr: Option<Vec<i32>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,11 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProduceRequest<'a> {
     /// Null if the records belong to no transaction.
+    ///
+    /// Versions 3 to 13, nullable. Default: `None`.
     pub transactional_id: Option<Cow<'a, str>>,
     /// The replicas that must have the records before the broker responds: 1 the leader, -1 all in-sync replicas; with 0 there is no response.
+    ///
+    /// Versions 3 to 13.
     pub acks: i16,
     /// How long the broker may wait before it responds.
+    ///
+    /// Versions 3 to 13.
     pub timeout_ms: i32,
+    /// The records, by topic.
+    ///
+    /// Versions 3 to 13.
     pub topic_data: Vec<TopicProduceData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -101,8 +110,17 @@ impl Request for ProduceRequest<'_> {
 /// A struct within [`ProduceRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicProduceData<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 3 to 12. Other versions leave it out.
     pub name: Cow<'a, str>,
+    /// Id of the topic, from `Metadata`.
+    ///
+    /// Version 13. Other versions leave it out.
     pub topic_id: Uuid,
+    /// The records, by partition.
+    ///
+    /// Versions 3 to 13.
     pub partition_data: Vec<PartitionProduceData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -165,7 +183,13 @@ impl<'a> TopicProduceData<'a> {
 /// A struct within [`ProduceRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionProduceData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 3 to 13.
     pub index: i32,
+    /// The record batch to append.
+    ///
+    /// Versions 3 to 13, nullable. Default: empty, not `None`.
     pub records: Option<Records<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,10 +6,17 @@ use super::super::prelude::*;
 /// Answer to `Produce`: per partition the offset its batch was given, or why it was refused.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProduceResponse<'a> {
+    /// The results, by topic.
+    ///
+    /// Versions 3 to 13.
     pub responses: Vec<TopicProduceResponse<'a>>,
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 3 to 13.
     pub throttle_time_ms: i32,
     /// Addresses of the leaders that this response names.
+    ///
+    /// Versions 10 to 13, tagged. Other versions refuse any value but the default.
     pub node_endpoints: Vec<NodeEndpoint<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -129,8 +136,17 @@ impl Response for ProduceResponse<'_> {
 /// A struct within [`ProduceResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicProduceResponse<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 3 to 12. Other versions leave it out.
     pub name: Cow<'a, str>,
+    /// Id of the topic.
+    ///
+    /// Version 13. Other versions leave it out.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Versions 3 to 13.
     pub partition_responses: Vec<PartitionProduceResponse<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -193,19 +209,37 @@ impl<'a> TopicProduceResponse<'a> {
 /// A struct within [`ProduceResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionProduceResponse<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 3 to 13.
     pub index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 3 to 13.
     pub error_code: ErrorCode,
+    /// Offset of the first appended record, or -1 after an error.
+    ///
+    /// Versions 3 to 13.
     pub base_offset: i64,
     /// Append time that the broker gave the batch, or -1 if the topic keeps the producer's timestamps.
+    ///
+    /// Versions 3 to 13. Default: `-1`.
     pub log_append_time_ms: i64,
     /// First offset that still exists.
+    ///
+    /// Versions 5 to 13. Other versions leave it out. Default: `-1`.
     pub log_start_offset: i64,
     /// The records because of which the batch was refused.
+    ///
+    /// Versions 8 to 13. Other versions leave it out.
     pub record_errors: Vec<BatchIndexAndErrorMessage<'a>>,
     /// Explanation of the error for people.
+    ///
+    /// Versions 8 to 13, nullable. Other versions leave it out. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// The current leader, if the request went to a broker that no longer leads or named an old epoch.
+    ///
+    /// Versions 10 to 13, tagged. Other versions refuse any value but the default.
     pub current_leader: LeaderIdAndEpoch<'a>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -311,7 +345,12 @@ impl<'a> PartitionProduceResponse<'a> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct BatchIndexAndErrorMessage<'a> {
     /// Index of the record in its batch.
+    ///
+    /// Versions 8 to 13.
     pub batch_index: i32,
+    /// Why the record is invalid, or null.
+    ///
+    /// Versions 8 to 13, nullable. Default: `None`.
     pub batch_index_error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -374,7 +413,13 @@ impl<'a> BatchIndexAndErrorMessage<'a> {
 /// A struct within [`ProduceResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct LeaderIdAndEpoch<'a> {
+    /// Node id of the leader, or -1 if none is known.
+    ///
+    /// Versions 10 to 13. Default: `-1`.
     pub leader_id: i32,
+    /// Epoch of that leader, or -1 if unknown.
+    ///
+    /// Versions 10 to 13. Default: `-1`.
     pub leader_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -437,9 +482,21 @@ impl<'a> LeaderIdAndEpoch<'a> {
 /// A struct within [`ProduceResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeEndpoint<'a> {
+    /// Id of the node.
+    ///
+    /// Versions 10 to 13.
     pub node_id: i32,
+    /// Host name or IP address.
+    ///
+    /// Versions 10 to 13.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Versions 10 to 13.
     pub port: i32,
+    /// Rack of the node, or null if it has none.
+    ///
+    /// Versions 10 to 13, nullable. Default: `None`.
     pub rack: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,9 +6,17 @@ use super::super::prelude::*;
 /// The next producer id that is not in any block.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProducerIdsRecord<'a> {
+    /// Node id of the broker that got the block of ids.
+    ///
+    /// Version 0.
     pub broker_id: i32,
     /// Epoch of the broker's registration; the controller refuses requests from earlier registrations.
+    ///
+    /// Version 0. Default: `-1`.
     pub broker_epoch: i64,
+    /// First producer id of the next block.
+    ///
+    /// Version 0.
     pub next_producer_id: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProducerSnapshot {
     /// CRC-32C of the bytes that follow this field.
+    ///
+    /// Version 1.
     pub crc: u32,
+    /// The state of each producer.
+    ///
+    /// Version 1.
     pub producer_entries: Vec<ProducerEntry>,
 }
 
@@ -65,15 +70,37 @@ impl ProducerSnapshot {
 /// A struct within [`ProducerSnapshot`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProducerEntry {
+    /// Id of the producer, from `InitProducerId`.
+    ///
+    /// Version 1.
     pub producer_id: i64,
+    /// Epoch of the producer.
+    ///
+    /// Version 1.
     pub epoch: i16,
+    /// Sequence number of the producer's last record, or -1 if there is none.
+    ///
+    /// Version 1.
     pub last_sequence: i32,
+    /// Offset of the producer's last record.
+    ///
+    /// Version 1.
     pub last_offset: i64,
+    /// Difference between the last and the first offset of the producer's last batch.
+    ///
+    /// Version 1.
     pub offset_delta: i32,
+    /// Timestamp of the producer's last write, in ms since 1970.
+    ///
+    /// Version 1.
     pub timestamp: i64,
     /// Epoch of the transaction coordinator; partition leaders refuse markers with an older one.
+    ///
+    /// Version 1.
     pub coordinator_epoch: i32,
     /// First offset of the producer's open transaction, or -1 if there is none.
+    ///
+    /// Version 1.
     pub current_txn_first_offset: i64,
 }
 

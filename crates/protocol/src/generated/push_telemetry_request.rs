@@ -6,11 +6,25 @@ use super::super::prelude::*;
 /// Delivers client metrics.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PushTelemetryRequest<'a> {
+    /// Id of the client instance, from `GetTelemetrySubscriptions`.
+    ///
+    /// Version 0.
     pub client_instance_id: Uuid,
+    /// Id of the subscription, from `GetTelemetrySubscriptions`.
+    ///
+    /// Version 0.
     pub subscription_id: i32,
     /// Whether the client is shutting down, so that this is its last push.
+    ///
+    /// Version 0.
     pub terminating: bool,
+    /// Codec of `metrics`: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.
+    ///
+    /// Version 0.
     pub compression_type: i8,
+    /// The metrics, as OpenTelemetry's `MetricsData` in Protobuf.
+    ///
+    /// Version 0.
     pub metrics: Cow<'a, [u8]>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

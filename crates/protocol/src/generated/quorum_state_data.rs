@@ -6,13 +6,33 @@ use super::super::prelude::*;
 /// Content of the file `quorum-state`: what a voter must not forget.
 #[derive(Clone, Debug, PartialEq)]
 pub struct QuorumStateData<'a> {
+    /// Not used; Apache Kafka leaves it empty.
+    ///
+    /// Version 0. Other versions refuse any value but the default.
     pub cluster_id: Cow<'a, str>,
+    /// Node id of the leader, or -1 if none is known.
+    ///
+    /// Versions 0 to 1. Default: `-1`.
     pub leader_id: i32,
+    /// Newest epoch of the quorum that the node knows.
+    ///
+    /// Versions 0 to 1. Default: `-1`.
     pub leader_epoch: i32,
     /// Node id of the candidate that this node voted for in the epoch, or -1.
+    ///
+    /// Versions 0 to 1. Default: `-1`.
     pub voted_id: i32,
+    /// Id of the metadata directory of the candidate that this node voted for, or zero.
+    ///
+    /// Version 1. Other versions refuse any value but the default.
     pub voted_directory_id: Uuid,
+    /// Not used; Apache Kafka writes 0.
+    ///
+    /// Version 0. Other versions refuse any value but the default.
     pub applied_offset: i64,
+    /// The voters of the quorum.
+    ///
+    /// Version 0, nullable. Other versions refuse any value but the default. Default: empty, not `None`.
     pub current_voters: Option<Vec<Voter<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -106,6 +126,9 @@ impl<'a> QuorumStateData<'a> {
 /// A struct within [`QuorumStateData`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Voter<'a> {
+    /// Node id of the voter.
+    ///
+    /// Version 0.
     pub voter_id: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

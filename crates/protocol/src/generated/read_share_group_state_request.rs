@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Reads the state of share partitions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReadShareGroupStateRequest<'a> {
+    /// Id of the share group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
+    /// The partitions that the request is about, by topic.
+    ///
+    /// Version 0.
     pub topics: Vec<ReadStateData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -88,7 +94,13 @@ impl Request for ReadShareGroupStateRequest<'_> {
 /// A struct within [`ReadShareGroupStateRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReadStateData<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Version 0.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -147,7 +159,13 @@ impl<'a> ReadStateData<'a> {
 /// A struct within [`ReadShareGroupStateRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition: i32,
+    /// Leader epoch of the partition, by which the share coordinator recognizes a former leader.
+    ///
+    /// Version 0.
     pub leader_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Answer to `ReadShareGroupState`: epochs, start offset and batches by partition.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReadShareGroupStateResponse<'a> {
+    /// The results, by topic.
+    ///
+    /// Version 0.
     pub results: Vec<ReadStateResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -91,7 +94,13 @@ impl Response for ReadShareGroupStateResponse<'_> {
 /// A struct within [`ReadShareGroupStateResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReadStateResult<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Version 0.
     pub partitions: Vec<PartitionResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -150,14 +159,29 @@ impl<'a> ReadStateResult<'a> {
 /// A struct within [`ReadShareGroupStateResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionResult<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Epoch of the share partition's state; the share coordinator refuses requests with an older one.
+    ///
+    /// Version 0.
     pub state_epoch: i32,
+    /// First offset that the group has not finished with; -1 if it is not set yet.
+    ///
+    /// Version 0.
     pub start_offset: i64,
+    /// The delivery state of ranges of offsets from the start offset on.
+    ///
+    /// Version 0.
     pub state_batches: Vec<StateBatch<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -232,11 +256,21 @@ impl<'a> PartitionResult<'a> {
 /// A struct within [`ReadShareGroupStateResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct StateBatch<'a> {
+    /// First offset of the range.
+    ///
+    /// Version 0.
     pub first_offset: i64,
+    /// Last offset of the range, inclusive.
+    ///
+    /// Version 0.
     pub last_offset: i64,
     /// State of the records: 0 available, 2 acknowledged, 4 archived.
+    ///
+    /// Version 0.
     pub delivery_state: i8,
     /// How often the records have been delivered.
+    ///
+    /// Version 0.
     pub delivery_count: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

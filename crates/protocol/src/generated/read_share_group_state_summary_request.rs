@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Reads epochs and start offset of share partitions, without their batches.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReadShareGroupStateSummaryRequest<'a> {
+    /// Id of the share group.
+    ///
+    /// Versions 0 to 1.
     pub group_id: Cow<'a, str>,
+    /// The partitions that the request is about, by topic.
+    ///
+    /// Versions 0 to 1.
     pub topics: Vec<ReadStateSummaryData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -88,7 +94,13 @@ impl Request for ReadShareGroupStateSummaryRequest<'_> {
 /// A struct within [`ReadShareGroupStateSummaryRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReadStateSummaryData<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_id: Uuid,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -147,7 +159,13 @@ impl<'a> ReadStateSummaryData<'a> {
 /// A struct within [`ReadShareGroupStateSummaryRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 1.
     pub partition: i32,
+    /// Leader epoch of the partition, by which the share coordinator recognizes a former leader.
+    ///
+    /// Versions 0 to 1.
     pub leader_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Answer to `ReadShareGroupStateSummary`: epochs and start offset by partition.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReadShareGroupStateSummaryResponse<'a> {
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 1.
     pub results: Vec<ReadStateSummaryResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -91,7 +94,13 @@ impl Response for ReadShareGroupStateSummaryResponse<'_> {
 /// A struct within [`ReadShareGroupStateSummaryResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReadStateSummaryResult<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<PartitionResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -150,15 +159,33 @@ impl<'a> ReadStateSummaryResult<'a> {
 /// A struct within [`ReadShareGroupStateSummaryResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionResult<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 1.
     pub partition: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Epoch of the share partition's state; the share coordinator refuses requests with an older one.
+    ///
+    /// Versions 0 to 1.
     pub state_epoch: i32,
+    /// Leader epoch of the partition, by which the share coordinator recognizes a former leader.
+    ///
+    /// Versions 0 to 1.
     pub leader_epoch: i32,
+    /// First offset that the group has not finished with; -1 if it is not set yet.
+    ///
+    /// Versions 0 to 1.
     pub start_offset: i64,
+    /// Number of records from the start offset on that will not be delivered again, or -1 if unknown.
+    ///
+    /// Version 1. Other versions leave it out. Default: `-1`.
     pub delivery_complete_count: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,20 +6,49 @@ use super::super::prelude::*;
 /// A broker is registered, with its incarnation, endpoints and features.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RegisterBrokerRecord<'a> {
+    /// Node id of the broker.
+    ///
+    /// Versions 0 to 4.
     pub broker_id: i32,
     /// Used only while a cluster migrates from ZooKeeper.
+    ///
+    /// Versions 2 to 4. Other versions refuse any value but the default.
     pub is_migrating_zk_broker: bool,
     /// Random id that the process chooses at every start.
+    ///
+    /// Versions 0 to 4.
     pub incarnation_id: Uuid,
     /// Epoch of the broker's registration; the controller refuses requests from earlier registrations.
+    ///
+    /// Versions 0 to 4.
     pub broker_epoch: i64,
+    /// The node's listeners.
+    ///
+    /// Versions 0 to 4.
     pub end_points: Vec<BrokerEndpoint<'a>>,
+    /// The features that the node supports, each with its levels.
+    ///
+    /// Versions 0 to 4.
     pub features: Vec<BrokerFeature<'a>>,
+    /// Rack of the node, or null if it has none.
+    ///
+    /// Versions 0 to 4, nullable. Default: empty, not `None`.
     pub rack: Option<Cow<'a, str>>,
+    /// Whether the broker is fenced; a fenced broker leads no partition.
+    ///
+    /// Versions 0 to 4. Default: `true`.
     pub fenced: bool,
+    /// Whether the broker is handing over its partitions in order to shut down.
+    ///
+    /// Versions 1 to 4. Other versions refuse any value but the default.
     pub in_controlled_shutdown: bool,
+    /// Ids of the broker's working log directories.
+    ///
+    /// Versions 3 to 4, tagged. Other versions refuse any value but the default.
     pub log_dirs: Vec<Uuid>,
     /// Ids of the log directories that take no new replicas.
+    ///
+    /// Version 4, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -160,9 +189,21 @@ impl<'a> RegisterBrokerRecord<'a> {
 /// A struct within [`RegisterBrokerRecord`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerEndpoint<'a> {
+    /// Name of the listener, such as `CONTROLLER`.
+    ///
+    /// Versions 0 to 4.
     pub name: Cow<'a, str>,
+    /// Host name or IP address.
+    ///
+    /// Versions 0 to 4.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Versions 0 to 4.
     pub port: u16,
+    /// Security of the listener: 0 `PLAINTEXT`, 1 `SSL`, 2 `SASL_PLAINTEXT`, 3 `SASL_SSL`.
+    ///
+    /// Versions 0 to 4.
     pub security_protocol: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -229,8 +270,17 @@ impl<'a> BrokerEndpoint<'a> {
 /// A struct within [`RegisterBrokerRecord`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerFeature<'a> {
+    /// Name of the feature, such as `metadata.version`.
+    ///
+    /// Versions 0 to 4.
     pub name: Cow<'a, str>,
+    /// Lowest level of the feature that the node supports.
+    ///
+    /// Versions 0 to 4.
     pub min_supported_version: i16,
+    /// Highest level of the feature that the node supports.
+    ///
+    /// Versions 0 to 4.
     pub max_supported_version: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

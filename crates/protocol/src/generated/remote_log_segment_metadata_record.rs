@@ -6,16 +6,49 @@ use super::super::prelude::*;
 /// A segment in remote storage, with its offsets and epochs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RemoteLogSegmentMetadataRecord<'a> {
+    /// Identifies the segment and its partition.
+    ///
+    /// Version 0.
     pub remote_log_segment_id: RemoteLogSegmentIdEntry<'a>,
+    /// Offset of the first record in the segment.
+    ///
+    /// Version 0.
     pub start_offset: i64,
+    /// Offset of the last record in the segment.
+    ///
+    /// Version 0.
     pub end_offset: i64,
+    /// Node id of the broker that wrote this record.
+    ///
+    /// Version 0.
     pub broker_id: i32,
+    /// Largest timestamp of the segment's records, in ms since 1970.
+    ///
+    /// Version 0.
     pub max_timestamp_ms: i64,
+    /// When this change happened, in ms since 1970.
+    ///
+    /// Version 0.
     pub event_timestamp_ms: i64,
+    /// Where each leader epoch begins in the segment.
+    ///
+    /// Version 0.
     pub segment_leader_epochs: Vec<SegmentLeaderEpochEntry<'a>>,
+    /// Size of the segment's records, in bytes.
+    ///
+    /// Version 0.
     pub segment_size_in_bytes: i32,
+    /// Data of the storage plugin about the segment, or null.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub custom_metadata: Option<Cow<'a, [u8]>>,
+    /// State of the segment: 0 copy started, 1 copy finished, 2 deletion started, 3 deletion finished.
+    ///
+    /// Version 0.
     pub remote_log_segment_state: i8,
+    /// Whether the segment has no index of aborted transactions.
+    ///
+    /// Version 0, tagged.
     pub txn_index_empty: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -138,7 +171,13 @@ impl<'a> RemoteLogSegmentMetadataRecord<'a> {
 /// A struct within [`RemoteLogSegmentMetadataRecord`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct RemoteLogSegmentIdEntry<'a> {
+    /// The partition, with the name and id of its topic.
+    ///
+    /// Version 0.
     pub topic_id_partition: TopicIdPartitionEntry<'a>,
+    /// Id of this copy of the segment.
+    ///
+    /// Version 0.
     pub id: Uuid,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -197,8 +236,17 @@ impl<'a> RemoteLogSegmentIdEntry<'a> {
 /// A struct within [`RemoteLogSegmentMetadataRecord`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicIdPartitionEntry<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub id: Uuid,
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -261,7 +309,13 @@ impl<'a> TopicIdPartitionEntry<'a> {
 /// A struct within [`RemoteLogSegmentMetadataRecord`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct SegmentLeaderEpochEntry<'a> {
+    /// A leader epoch that has records in the segment.
+    ///
+    /// Version 0.
     pub leader_epoch: i32,
+    /// First offset of that epoch in the segment.
+    ///
+    /// Version 0.
     pub offset: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,16 +6,49 @@ use super::super::prelude::*;
 /// A segment in remote storage, in the snapshot of a partition's metadata.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RemoteLogSegmentMetadataSnapshotRecord<'a> {
+    /// Id of this copy of the segment.
+    ///
+    /// Version 0.
     pub segment_id: Uuid,
+    /// Offset of the first record in the segment.
+    ///
+    /// Version 0.
     pub start_offset: i64,
+    /// Offset of the last record in the segment.
+    ///
+    /// Version 0.
     pub end_offset: i64,
+    /// Node id of the broker that wrote this record.
+    ///
+    /// Version 0.
     pub broker_id: i32,
+    /// Largest timestamp of the segment's records, in ms since 1970.
+    ///
+    /// Version 0.
     pub max_timestamp_ms: i64,
+    /// When this change happened, in ms since 1970.
+    ///
+    /// Version 0.
     pub event_timestamp_ms: i64,
+    /// Where each leader epoch begins in the segment.
+    ///
+    /// Version 0.
     pub segment_leader_epochs: Vec<SegmentLeaderEpochEntry<'a>>,
+    /// Size of the segment's records, in bytes.
+    ///
+    /// Version 0.
     pub segment_size_in_bytes: i32,
+    /// Data of the storage plugin about the segment, or null.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub custom_metadata: Option<Cow<'a, [u8]>>,
+    /// State of the segment: 0 copy started, 1 copy finished, 2 deletion started, 3 deletion finished.
+    ///
+    /// Version 0.
     pub remote_log_segment_state: i8,
+    /// Whether the segment has no index of aborted transactions.
+    ///
+    /// Version 0, tagged.
     pub txn_index_empty: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -138,7 +171,13 @@ impl<'a> RemoteLogSegmentMetadataSnapshotRecord<'a> {
 /// A struct within [`RemoteLogSegmentMetadataSnapshotRecord`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct SegmentLeaderEpochEntry<'a> {
+    /// A leader epoch that has records in the segment.
+    ///
+    /// Version 0.
     pub leader_epoch: i32,
+    /// First offset of that epoch in the segment.
+    ///
+    /// Version 0.
     pub offset: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

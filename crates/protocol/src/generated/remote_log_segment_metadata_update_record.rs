@@ -6,10 +6,25 @@ use super::super::prelude::*;
 /// A new state of a segment in remote storage.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RemoteLogSegmentMetadataUpdateRecord<'a> {
+    /// Identifies the segment and its partition.
+    ///
+    /// Version 0.
     pub remote_log_segment_id: RemoteLogSegmentIdEntry<'a>,
+    /// Node id of the broker that wrote this record.
+    ///
+    /// Version 0.
     pub broker_id: i32,
+    /// When this change happened, in ms since 1970.
+    ///
+    /// Version 0.
     pub event_timestamp_ms: i64,
+    /// Data of the storage plugin about the segment, or null.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub custom_metadata: Option<Cow<'a, [u8]>>,
+    /// State of the segment: 0 copy started, 1 copy finished, 2 deletion started, 3 deletion finished.
+    ///
+    /// Version 0.
     pub remote_log_segment_state: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -89,7 +104,13 @@ impl<'a> RemoteLogSegmentMetadataUpdateRecord<'a> {
 /// A struct within [`RemoteLogSegmentMetadataUpdateRecord`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct RemoteLogSegmentIdEntry<'a> {
+    /// The partition, with the name and id of its topic.
+    ///
+    /// Version 0.
     pub topic_id_partition: TopicIdPartitionEntry<'a>,
+    /// Id of this copy of the segment.
+    ///
+    /// Version 0.
     pub id: Uuid,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -148,8 +169,17 @@ impl<'a> RemoteLogSegmentIdEntry<'a> {
 /// A struct within [`RemoteLogSegmentMetadataUpdateRecord`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicIdPartitionEntry<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub id: Uuid,
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,9 +6,21 @@ use super::super::prelude::*;
 /// How far the deletion of a partition from remote storage has come.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RemotePartitionDeleteMetadataRecord<'a> {
+    /// The partition, with the name and id of its topic.
+    ///
+    /// Version 0.
     pub topic_id_partition: TopicIdPartitionEntry<'a>,
+    /// Node id of the broker that wrote this record.
+    ///
+    /// Version 0.
     pub broker_id: i32,
+    /// When this change happened, in ms since 1970.
+    ///
+    /// Version 0.
     pub event_timestamp_ms: i64,
+    /// State of the deletion: 0 marked, 1 started, 2 finished.
+    ///
+    /// Version 0.
     pub remote_partition_delete_state: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -84,8 +96,17 @@ impl<'a> RemotePartitionDeleteMetadataRecord<'a> {
 /// A struct within [`RemotePartitionDeleteMetadataRecord`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicIdPartitionEntry<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub id: Uuid,
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

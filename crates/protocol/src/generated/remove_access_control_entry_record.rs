@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// An ACL is removed, by its id.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RemoveAccessControlEntryRecord<'a> {
+    /// Id of the ACL.
+    ///
+    /// Version 0.
     pub id: Uuid,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// A delegation token is removed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RemoveDelegationTokenRecord<'a> {
+    /// Id of the token, which is the user name for logging in with it.
+    ///
+    /// Version 0.
     pub token_id: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

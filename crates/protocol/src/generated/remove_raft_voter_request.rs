@@ -6,9 +6,17 @@ use super::super::prelude::*;
 /// Removes a voter from the quorum.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RemoveRaftVoterRequest<'a> {
+    /// Id of the sender's cluster, which the receiver compares with its own; null skips the check.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub cluster_id: Option<Cow<'a, str>>,
+    /// Node id of the voter.
+    ///
+    /// Version 0.
     pub voter_id: i32,
     /// Id of the voter's metadata directory; a voter that lost its disk has a new one.
+    ///
+    /// Version 0.
     pub voter_directory_id: Uuid,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// A topic is deleted, with its partitions and configuration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RemoveTopicRecord<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// A SCRAM credential of a user is removed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RemoveUserScramCredentialRecord<'a> {
+    /// Name of the user.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// The SCRAM mechanism: 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
+    ///
+    /// Version 0.
     pub mechanism: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct RenewDelegationTokenRequest<'a> {
     /// The secret of the token.
+    ///
+    /// Versions 1 to 2.
     pub hmac: Cow<'a, [u8]>,
+    /// Time from now after which the token is to expire, in ms; -1 for the broker's default.
+    ///
+    /// Versions 1 to 2.
     pub renew_period_ms: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,10 +6,17 @@ use super::super::prelude::*;
 /// Answer to `RenewDelegationToken`: when it now expires.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RenewDelegationTokenResponse<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 2.
     pub error_code: ErrorCode,
+    /// When the token expires unless it is renewed, in ms since 1970.
+    ///
+    /// Versions 1 to 2.
     pub expiry_timestamp_ms: i64,
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 2.
     pub throttle_time_ms: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

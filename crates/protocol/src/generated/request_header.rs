@@ -7,10 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct RequestHeader<'a> {
     /// Number of the API, as in `ApiKey`.
+    ///
+    /// Versions 1 to 2.
     pub request_api_key: i16,
+    /// Version of the request, and of its response.
+    ///
+    /// Versions 1 to 2.
     pub request_api_version: i16,
     /// Number that the client chooses for the request; the response has the same one.
+    ///
+    /// Versions 1 to 2.
     pub correlation_id: i32,
+    /// Name that the client gives itself, for logs and quotas; may be null.
+    ///
+    /// Versions 1 to 2, nullable. Default: empty, not `None`.
     pub client_id: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,6 +7,8 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ResponseHeader<'a> {
     /// The number that the client chose for the request.
+    ///
+    /// Versions 0 to 1.
     pub correlation_id: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

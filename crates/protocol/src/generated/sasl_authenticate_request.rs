@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Carries one step of a SASL exchange.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SaslAuthenticateRequest<'a> {
+    /// The client's next message, in the format of the SASL mechanism.
+    ///
+    /// Versions 0 to 2.
     pub auth_bytes: Cow<'a, [u8]>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,12 +6,21 @@ use super::super::prelude::*;
 /// Answer to `SaslAuthenticate`: the other side's step, and how long the session is good.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SaslAuthenticateResponse<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 2.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 2, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// The server's next message, in the format of the SASL mechanism.
+    ///
+    /// Versions 0 to 2.
     pub auth_bytes: Cow<'a, [u8]>,
     /// After this time the client has to authenticate again; 0 for never.
+    ///
+    /// Versions 1 to 2. Other versions leave it out.
     pub session_lifetime_ms: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Chooses a SASL mechanism.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SaslHandshakeRequest<'a> {
+    /// Name of the SASL mechanism, such as `PLAIN` or `SCRAM-SHA-512`.
+    ///
+    /// Versions 0 to 1.
     pub mechanism: Cow<'a, str>,
 }
 

@@ -6,8 +6,13 @@ use super::super::prelude::*;
 /// Answer to `SaslHandshake`: the mechanisms that are enabled.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SaslHandshakeResponse<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
+    /// Names of the SASL mechanisms that the listener accepts.
+    ///
+    /// Versions 0 to 1.
     pub mechanisms: Vec<Cow<'a, str>>,
 }
 

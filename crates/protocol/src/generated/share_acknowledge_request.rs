@@ -6,11 +6,25 @@ use super::super::prelude::*;
 /// Acknowledges records that a member of a share group acquired.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareAcknowledgeRequest<'a> {
+    /// Id of the share group.
+    ///
+    /// Versions 1 to 2, nullable. Default: `None`.
     pub group_id: Option<Cow<'a, str>>,
+    /// Id of the member within its group.
+    ///
+    /// Versions 1 to 2, nullable. Default: empty, not `None`.
     pub member_id: Option<Cow<'a, str>>,
     /// Epoch of the share session; 0 starts a session, -1 ends it.
+    ///
+    /// Versions 1 to 2.
     pub share_session_epoch: i32,
+    /// Whether any acknowledgement in the request is of the type renew.
+    ///
+    /// Version 2. Other versions refuse any value but the default.
     pub is_renew_ack: bool,
+    /// The acknowledgements, by topic.
+    ///
+    /// Versions 1 to 2.
     pub topics: Vec<AcknowledgeTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -106,7 +120,13 @@ impl Request for ShareAcknowledgeRequest<'_> {
 /// A struct within [`ShareAcknowledgeRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AcknowledgeTopic<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 1 to 2.
     pub topic_id: Uuid,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Versions 1 to 2.
     pub partitions: Vec<AcknowledgePartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -165,7 +185,13 @@ impl<'a> AcknowledgeTopic<'a> {
 /// A struct within [`ShareAcknowledgeRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AcknowledgePartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 1 to 2.
     pub partition_index: i32,
+    /// The ranges of offsets to acknowledge, in ascending order.
+    ///
+    /// Versions 1 to 2.
     pub acknowledgement_batches: Vec<AcknowledgementBatch<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -224,9 +250,17 @@ impl<'a> AcknowledgePartition<'a> {
 /// A struct within [`ShareAcknowledgeRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AcknowledgementBatch<'a> {
+    /// First offset of the range.
+    ///
+    /// Versions 1 to 2.
     pub first_offset: i64,
+    /// Last offset of the range, inclusive.
+    ///
+    /// Versions 1 to 2.
     pub last_offset: i64,
     /// The acknowledgement of the records: 0 gap, 1 accept, 2 release, 3 reject, 4 renew. One entry for the whole batch, or one for each offset.
+    ///
+    /// Versions 1 to 2.
     pub acknowledge_types: Vec<i8>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

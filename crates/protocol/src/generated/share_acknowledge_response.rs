@@ -7,15 +7,28 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareAcknowledgeResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 2.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 2.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 1 to 2, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// How long acquired records are reserved for the member.
+    ///
+    /// Version 2. Other versions leave it out.
     pub acquisition_lock_timeout_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Versions 1 to 2.
     pub responses: Vec<ShareAcknowledgeTopicResponse<'a>>,
     /// Addresses of the leaders that this response names.
+    ///
+    /// Versions 1 to 2.
     pub node_endpoints: Vec<NodeEndpoint<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -126,7 +139,13 @@ impl Response for ShareAcknowledgeResponse<'_> {
 /// A struct within [`ShareAcknowledgeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareAcknowledgeTopicResponse<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 1 to 2.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Versions 1 to 2.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -185,12 +204,21 @@ impl<'a> ShareAcknowledgeTopicResponse<'a> {
 /// A struct within [`ShareAcknowledgeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 1 to 2.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 2.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 1 to 2, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// The current leader, if the request went to a broker that no longer leads or named an old epoch.
+    ///
+    /// Versions 1 to 2.
     pub current_leader: LeaderIdAndEpoch<'a>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -257,7 +285,13 @@ impl<'a> PartitionData<'a> {
 /// A struct within [`ShareAcknowledgeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct LeaderIdAndEpoch<'a> {
+    /// Node id of the leader, or -1 if none is known.
+    ///
+    /// Versions 1 to 2.
     pub leader_id: i32,
+    /// Epoch of that leader, or -1 if unknown.
+    ///
+    /// Versions 1 to 2.
     pub leader_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -316,9 +350,21 @@ impl<'a> LeaderIdAndEpoch<'a> {
 /// A struct within [`ShareAcknowledgeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeEndpoint<'a> {
+    /// Id of the node.
+    ///
+    /// Versions 1 to 2.
     pub node_id: i32,
+    /// Host name or IP address.
+    ///
+    /// Versions 1 to 2.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Versions 1 to 2.
     pub port: i32,
+    /// Rack of the node, or null if it has none.
+    ///
+    /// Versions 1 to 2, nullable. Default: `None`.
     pub rack: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,21 +6,53 @@ use super::super::prelude::*;
 /// Acquires records for a member of a share group, and acknowledges earlier ones.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareFetchRequest<'a> {
+    /// Id of the share group.
+    ///
+    /// Versions 1 to 2, nullable. Default: `None`.
     pub group_id: Option<Cow<'a, str>>,
+    /// Id of the member within its group.
+    ///
+    /// Versions 1 to 2, nullable. Default: empty, not `None`.
     pub member_id: Option<Cow<'a, str>>,
     /// Epoch of the share session; 0 starts a session, -1 ends it.
+    ///
+    /// Versions 1 to 2.
     pub share_session_epoch: i32,
+    /// Longest time that the broker waits for `min_bytes` of records, in ms.
+    ///
+    /// Versions 1 to 2.
     pub max_wait_ms: i32,
     /// The broker waits until it has so many bytes of records, or the longest wait is over.
+    ///
+    /// Versions 1 to 2.
     pub min_bytes: i32,
     /// Most bytes of records in the response; a larger first batch is returned all the same.
+    ///
+    /// Versions 1 to 2. Default: `2147483647`.
     pub max_bytes: i32,
+    /// Most records to acquire; in acquire mode 0, the broker may exceed it to complete a batch.
+    ///
+    /// Versions 1 to 2.
     pub max_records: i32,
+    /// Preferred number of records in each acquired range.
+    ///
+    /// Versions 1 to 2.
     pub batch_size: i32,
+    /// How `max_records` applies: 0 the broker may exceed it to complete a batch, 1 it is a strict limit.
+    ///
+    /// Version 2. Other versions leave it out.
     pub share_acquire_mode: i8,
+    /// Whether any acknowledgement in the request is of the type renew.
+    ///
+    /// Version 2. Other versions refuse any value but the default.
     pub is_renew_ack: bool,
+    /// The partitions to read, by topic; within a session, only those that are new or have changed.
+    ///
+    /// Versions 1 to 2.
     pub topics: Vec<FetchTopic<'a>>,
     /// Partitions to remove from the session.
+    ///
+    /// Versions 1 to 2.
     pub forgotten_topics_data: Vec<ForgottenTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -144,7 +176,13 @@ impl Request for ShareFetchRequest<'_> {
 /// A struct within [`ShareFetchRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchTopic<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 1 to 2.
     pub topic_id: Uuid,
+    /// The partitions to read.
+    ///
+    /// Versions 1 to 2.
     pub partitions: Vec<FetchPartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -203,9 +241,17 @@ impl<'a> FetchTopic<'a> {
 /// A struct within [`ShareFetchRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchPartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 1 to 2.
     pub partition_index: i32,
     /// Most bytes of records from this partition; a larger first batch is returned all the same.
+    ///
+    /// No supported version has this field.
     pub partition_max_bytes: i32,
+    /// The ranges of offsets to acknowledge, in ascending order.
+    ///
+    /// Versions 1 to 2.
     pub acknowledgement_batches: Vec<AcknowledgementBatch<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -267,9 +313,17 @@ impl<'a> FetchPartition<'a> {
 /// A struct within [`ShareFetchRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AcknowledgementBatch<'a> {
+    /// First offset of the range.
+    ///
+    /// Versions 1 to 2.
     pub first_offset: i64,
+    /// Last offset of the range, inclusive.
+    ///
+    /// Versions 1 to 2.
     pub last_offset: i64,
     /// The acknowledgement of the records: 0 gap, 1 accept, 2 release, 3 reject, 4 renew. One entry for the whole batch, or one for each offset.
+    ///
+    /// Versions 1 to 2.
     pub acknowledge_types: Vec<i8>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -332,7 +386,13 @@ impl<'a> AcknowledgementBatch<'a> {
 /// A struct within [`ShareFetchRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ForgottenTopic<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 1 to 2.
     pub topic_id: Uuid,
+    /// Indexes of the partitions to remove from the session.
+    ///
+    /// Versions 1 to 2.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,15 +7,28 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareFetchResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 2.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 2.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 1 to 2, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// How long acquired records are reserved for the member.
+    ///
+    /// Versions 1 to 2.
     pub acquisition_lock_timeout_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Versions 1 to 2.
     pub responses: Vec<ShareFetchableTopicResponse<'a>>,
     /// Addresses of the leaders that this response names.
+    ///
+    /// Versions 1 to 2.
     pub node_endpoints: Vec<NodeEndpoint<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -126,7 +139,13 @@ impl Response for ShareFetchResponse<'_> {
 /// A struct within [`ShareFetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareFetchableTopicResponse<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 1 to 2.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Versions 1 to 2.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -185,16 +204,37 @@ impl<'a> ShareFetchableTopicResponse<'a> {
 /// A struct within [`ShareFetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 1 to 2.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 2.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 1 to 2, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// Error code for the acknowledgements in the request; 0 for success.
+    ///
+    /// Versions 1 to 2.
     pub acknowledge_error_code: i16,
+    /// Explanation of the acknowledgements' error for people, or null.
+    ///
+    /// Versions 1 to 2, nullable. Default: `None`.
     pub acknowledge_error_message: Option<Cow<'a, str>>,
     /// The current leader, if the request went to a broker that no longer leads or named an old epoch.
+    ///
+    /// Versions 1 to 2.
     pub current_leader: LeaderIdAndEpoch<'a>,
+    /// The record batches that hold the acquired records.
+    ///
+    /// Versions 1 to 2. Default: empty, not `None`.
     pub records: Option<Records<'a>>,
+    /// The ranges of offsets that are now reserved for the member; it must skip all other records in the batches.
+    ///
+    /// Versions 1 to 2.
     pub acquired_records: Vec<AcquiredRecords<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -277,7 +317,13 @@ impl<'a> PartitionData<'a> {
 /// A struct within [`ShareFetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct LeaderIdAndEpoch<'a> {
+    /// Node id of the leader, or -1 if none is known.
+    ///
+    /// Versions 1 to 2.
     pub leader_id: i32,
+    /// Epoch of that leader, or -1 if unknown.
+    ///
+    /// Versions 1 to 2.
     pub leader_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -336,9 +382,17 @@ impl<'a> LeaderIdAndEpoch<'a> {
 /// A struct within [`ShareFetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AcquiredRecords<'a> {
+    /// First offset of the range.
+    ///
+    /// Versions 1 to 2.
     pub first_offset: i64,
+    /// Last offset of the range, inclusive.
+    ///
+    /// Versions 1 to 2.
     pub last_offset: i64,
     /// How often the records have been delivered.
+    ///
+    /// Versions 1 to 2.
     pub delivery_count: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -401,9 +455,21 @@ impl<'a> AcquiredRecords<'a> {
 /// A struct within [`ShareFetchResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeEndpoint<'a> {
+    /// Id of the node.
+    ///
+    /// Versions 1 to 2.
     pub node_id: i32,
+    /// Host name or IP address.
+    ///
+    /// Versions 1 to 2.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Versions 1 to 2.
     pub port: i32,
+    /// Rack of the node, or null if it has none.
+    ///
+    /// Versions 1 to 2, nullable. Default: `None`.
     pub rack: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,9 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareGroupCurrentMemberAssignmentValue<'a> {
     /// Epoch of the member; the coordinator refuses requests with an older one.
+    ///
+    /// Version 0.
     pub member_epoch: i32,
+    /// The member's epoch before the current one, which is still accepted in case a response was lost.
+    ///
+    /// Version 0.
     pub previous_member_epoch: i32,
+    /// Progress towards the target assignment; 0 for stable.
+    ///
+    /// Version 0.
     pub state: i8,
+    /// The partitions that the member may read.
+    ///
+    /// Version 0.
     pub assigned_partitions: Vec<TopicPartitions<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -85,7 +96,13 @@ impl<'a> ShareGroupCurrentMemberAssignmentValue<'a> {
 /// A struct within [`ShareGroupCurrentMemberAssignmentValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicPartitions<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// Indexes of the partitions.
+    ///
+    /// Version 0.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

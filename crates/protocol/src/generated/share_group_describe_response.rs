@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareGroupDescribeResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Version 1.
     pub throttle_time_ms: i32,
+    /// The result for each group.
+    ///
+    /// Version 1.
     pub groups: Vec<DescribedGroup<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -99,17 +104,41 @@ impl Response for ShareGroupDescribeResponse<'_> {
 /// A struct within [`ShareGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribedGroup<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Version 1, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// Id of the group.
+    ///
+    /// Version 1.
     pub group_id: Cow<'a, str>,
+    /// State of the group, such as `Stable` or `Empty`.
+    ///
+    /// Version 1.
     pub group_state: Cow<'a, str>,
+    /// Epoch of the group; increases with every change that calls for a new assignment.
+    ///
+    /// Version 1.
     pub group_epoch: i32,
+    /// The group epoch for which the target assignment was computed.
+    ///
+    /// Version 1.
     pub assignment_epoch: i32,
+    /// Name of the assignor that computes the group's assignment.
+    ///
+    /// Version 1.
     pub assignor_name: Cow<'a, str>,
+    /// The members of the group.
+    ///
+    /// Version 1.
     pub members: Vec<Member<'a>>,
     /// Bit field of the ACL operations that the client may perform; the smallest int32 if it was not requested.
+    ///
+    /// Version 1. Default: `-2147483648`.
     pub authorized_operations: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -196,14 +225,33 @@ impl<'a> DescribedGroup<'a> {
 /// A struct within [`ShareGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Member<'a> {
+    /// Id of the member within its group.
+    ///
+    /// Version 1.
     pub member_id: Cow<'a, str>,
-    /// Rack that the client is in, from which a near replica is chosen.
+    /// Rack that the member is in, which assignors may take into account.
+    ///
+    /// Version 1, nullable. Default: `None`.
     pub rack_id: Option<Cow<'a, str>>,
     /// Epoch of the member; the coordinator refuses requests with an older one.
+    ///
+    /// Version 1.
     pub member_epoch: i32,
+    /// `client.id` of the member.
+    ///
+    /// Version 1.
     pub client_id: Cow<'a, str>,
+    /// Address that the member connects from, such as `/10.0.0.1`.
+    ///
+    /// Version 1.
     pub client_host: Cow<'a, str>,
+    /// Names of the topics that the member subscribes to.
+    ///
+    /// Version 1.
     pub subscribed_topic_names: Vec<Cow<'a, str>>,
+    /// The partitions that the member has now.
+    ///
+    /// Version 1.
     pub assignment: Assignment<'a>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -282,8 +330,17 @@ impl<'a> Member<'a> {
 /// A struct within [`ShareGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicPartitions<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 1.
     pub topic_id: Uuid,
+    /// Name of the topic.
+    ///
+    /// Version 1.
     pub topic_name: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Version 1.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -346,6 +403,9 @@ impl<'a> TopicPartitions<'a> {
 /// A struct within [`ShareGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Assignment<'a> {
+    /// The assigned partitions, by topic.
+    ///
+    /// Version 1.
     pub topic_partitions: Vec<TopicPartitions<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

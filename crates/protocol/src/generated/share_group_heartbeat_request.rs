@@ -6,12 +6,25 @@ use super::super::prelude::*;
 /// Joins, keeps alive and leaves a share group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareGroupHeartbeatRequest<'a> {
+    /// Id of the share group.
+    ///
+    /// Version 1.
     pub group_id: Cow<'a, str>,
+    /// Id of the member, which it chooses itself and keeps while it runs.
+    ///
+    /// Version 1.
     pub member_id: Cow<'a, str>,
     /// Epoch of the member; 0 to join the group, -1 to leave it.
+    ///
+    /// Version 1.
     pub member_epoch: i32,
-    /// Rack that the client is in, from which a near replica is chosen.
+    /// Rack that the member is in, which assignors may take into account.
+    ///
+    /// Version 1, nullable. Default: `None`.
     pub rack_id: Option<Cow<'a, str>>,
+    /// Names of the topics that the member subscribes to; null if they have not changed.
+    ///
+    /// Version 1, nullable. Default: `None`.
     pub subscribed_topic_names: Option<Vec<Cow<'a, str>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,10 +6,21 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: what a member of a share group said of itself.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareGroupMemberMetadataValue<'a> {
-    /// Rack that the client is in, from which a near replica is chosen.
+    /// Rack that the member is in, which assignors may take into account.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub rack_id: Option<Cow<'a, str>>,
+    /// `client.id` of the member.
+    ///
+    /// Version 0.
     pub client_id: Cow<'a, str>,
+    /// Address that the member connects from, such as `/10.0.0.1`.
+    ///
+    /// Version 0.
     pub client_host: Cow<'a, str>,
+    /// Names of the topics that the member subscribes to.
+    ///
+    /// Version 0.
     pub subscribed_topic_names: Vec<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

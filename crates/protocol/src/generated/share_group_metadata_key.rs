@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Key of a coordinator's record: the epoch of a share group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareGroupMetadataKey<'a> {
+    /// Id of the group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
 }
 

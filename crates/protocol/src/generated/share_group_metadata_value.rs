@@ -6,8 +6,13 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: the epoch of a share group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareGroupMetadataValue<'a> {
+    /// Epoch of the group; increases with every change that calls for a new assignment.
+    ///
+    /// Version 0.
     pub epoch: i32,
     /// Hash of the subscribed topics' metadata, from which the coordinator sees that they have changed.
+    ///
+    /// Version 0.
     pub metadata_hash: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Key of a coordinator's record: the share partitions whose state is set up or being deleted.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareGroupStatePartitionMetadataKey<'a> {
+    /// Id of the group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
 }
 

@@ -6,8 +6,17 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: the share partitions whose state is set up or being deleted.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareGroupStatePartitionMetadataValue<'a> {
+    /// Partitions whose state is being set up.
+    ///
+    /// Version 0.
     pub initializing_topics: Vec<TopicPartitionsInfo<'a>>,
+    /// Partitions whose state the share coordinator has set up.
+    ///
+    /// Version 0.
     pub initialized_topics: Vec<TopicPartitionsInfo<'a>>,
+    /// Topics whose state is being deleted.
+    ///
+    /// Version 0.
     pub deleting_topics: Vec<TopicInfo<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -79,8 +88,17 @@ impl<'a> ShareGroupStatePartitionMetadataValue<'a> {
 /// A struct within [`ShareGroupStatePartitionMetadataValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicPartitionsInfo<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub topic_name: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Version 0.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -143,7 +161,13 @@ impl<'a> TopicPartitionsInfo<'a> {
 /// A struct within [`ShareGroupStatePartitionMetadataValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicInfo<'a> {
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub topic_name: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,14 +7,36 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareSnapshotValue<'a> {
     /// Increases with every snapshot of the share partition.
+    ///
+    /// Version 0.
     pub snapshot_epoch: i32,
     /// Epoch of the share partition's state; the share coordinator refuses requests with an older one.
+    ///
+    /// Version 0.
     pub state_epoch: i32,
+    /// Leader epoch of the partition, by which the share coordinator recognizes a former leader.
+    ///
+    /// Version 0.
     pub leader_epoch: i32,
+    /// First offset that the group has not finished with; -1 if it is not set yet.
+    ///
+    /// Version 0.
     pub start_offset: i64,
+    /// Number of records from the start offset on that will not be delivered again, or -1 if unknown.
+    ///
+    /// Version 0, tagged. Default: `-1`.
     pub delivery_complete_count: i32,
+    /// When the state in this snapshot was taken, in ms since 1970.
+    ///
+    /// Version 0.
     pub create_timestamp: i64,
+    /// When this record was written, in ms since 1970.
+    ///
+    /// Version 0.
     pub write_timestamp: i64,
+    /// The delivery state of ranges of offsets from the start offset on.
+    ///
+    /// Version 0.
     pub state_batches: Vec<StateBatch<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -125,11 +147,21 @@ impl<'a> ShareSnapshotValue<'a> {
 /// A struct within [`ShareSnapshotValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct StateBatch<'a> {
+    /// First offset of the range.
+    ///
+    /// Version 0.
     pub first_offset: i64,
+    /// Last offset of the range, inclusive.
+    ///
+    /// Version 0.
     pub last_offset: i64,
     /// State of the records: 0 available, 2 acknowledged, 4 archived.
+    ///
+    /// Version 0.
     pub delivery_state: i8,
     /// How often the records have been delivered.
+    ///
+    /// Version 0.
     pub delivery_count: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

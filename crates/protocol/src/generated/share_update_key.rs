@@ -6,8 +6,17 @@ use super::super::prelude::*;
 /// Key of a coordinator's record: a change to the state of a share partition.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareUpdateKey<'a> {
+    /// Id of the share group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Version 0.
     pub partition: i32,
 }
 

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Last control record of a snapshot; without it the snapshot is not whole.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SnapshotFooterRecord<'a> {
+    /// Version in which this record is encoded.
+    ///
+    /// Version 0.
     pub version: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

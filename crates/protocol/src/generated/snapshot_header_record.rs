@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// First control record of a snapshot.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SnapshotHeaderRecord<'a> {
+    /// Version in which this record is encoded.
+    ///
+    /// Version 0.
     pub version: i16,
+    /// Append time of the last record that the snapshot covers, in ms since 1970.
+    ///
+    /// Version 0.
     pub last_contained_log_timestamp: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

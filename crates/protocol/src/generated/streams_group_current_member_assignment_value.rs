@@ -7,16 +7,40 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamsGroupCurrentMemberAssignmentValue<'a> {
     /// Epoch of the member; the coordinator refuses requests with an older one.
+    ///
+    /// Version 0.
     pub member_epoch: i32,
+    /// The member's epoch before the current one, which is still accepted in case a response was lost.
+    ///
+    /// Version 0.
     pub previous_member_epoch: i32,
+    /// Progress towards the target assignment: 1 stable, 2 has tasks to give up, 3 waits for tasks of other members.
+    ///
+    /// Version 0.
     pub state: i8,
+    /// Tasks whose records the member processes.
+    ///
+    /// Version 0.
     pub active_tasks: Vec<TaskIds<'a>>,
     /// Tasks of which the member keeps a copy of the state, so that it can take over quickly.
+    ///
+    /// Version 0.
     pub standby_tasks: Vec<TaskIds<'a>>,
     /// Tasks whose state the member builds up before they are assigned to it.
+    ///
+    /// Version 0.
     pub warmup_tasks: Vec<TaskIds<'a>>,
+    /// Active tasks that the member has yet to give up.
+    ///
+    /// Version 0.
     pub active_tasks_pending_revocation: Vec<TaskIds<'a>>,
+    /// Standby tasks that the member has yet to give up.
+    ///
+    /// Version 0.
     pub standby_tasks_pending_revocation: Vec<TaskIds<'a>>,
+    /// Warm-up tasks that the member has yet to give up.
+    ///
+    /// Version 0.
     pub warmup_tasks_pending_revocation: Vec<TaskIds<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -112,8 +136,17 @@ impl<'a> StreamsGroupCurrentMemberAssignmentValue<'a> {
 /// A struct within [`StreamsGroupCurrentMemberAssignmentValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TaskIds<'a> {
+    /// Id of the subtopology, unique within the topology.
+    ///
+    /// Version 0.
     pub subtopology_id: Cow<'a, str>,
+    /// Indexes of the input partitions, each of which is one task.
+    ///
+    /// Version 0.
     pub partitions: Vec<i32>,
+    /// For each entry of `partitions`, the member epoch in which it was assigned; null or empty in records of older brokers.
+    ///
+    /// Version 0, nullable, tagged. Default: empty, not `None`.
     pub assignment_epochs: Option<Vec<i32>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

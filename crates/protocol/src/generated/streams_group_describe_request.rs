@@ -6,8 +6,17 @@ use super::super::prelude::*;
 /// Asks for state, topology and members of streams groups.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamsGroupDescribeRequest<'a> {
+    /// Ids of the groups to describe.
+    ///
+    /// Versions 0 to 1.
     pub group_ids: Vec<Cow<'a, str>>,
+    /// Whether to return the operations that the client may perform on each group.
+    ///
+    /// Versions 0 to 1.
     pub include_authorized_operations: bool,
+    /// Whether to return the processors and state stores of the topology.
+    ///
+    /// Version 1. Other versions refuse any value but the default.
     pub include_topology_description: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamsGroupDescribeResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 1.
     pub throttle_time_ms: i32,
+    /// The result for each group.
+    ///
+    /// Versions 0 to 1.
     pub groups: Vec<DescribedGroup<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -99,21 +104,53 @@ impl Response for StreamsGroupDescribeResponse<'_> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribedGroup<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// Id of the group.
+    ///
+    /// Versions 0 to 1.
     pub group_id: Cow<'a, str>,
+    /// State of the group, such as `Stable` or `Empty`.
+    ///
+    /// Versions 0 to 1.
     pub group_state: Cow<'a, str>,
+    /// Epoch of the group; increases with every change that calls for a new assignment.
+    ///
+    /// Versions 0 to 1.
     pub group_epoch: i32,
+    /// The group epoch for which the target assignment was computed.
+    ///
+    /// Versions 0 to 1.
     pub assignment_epoch: i32,
+    /// The group's topology, or null if it has none.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub topology: Option<Topology<'a>>,
+    /// The members of the group.
+    ///
+    /// Versions 0 to 1.
     pub members: Vec<Member<'a>>,
     /// Bit field of the ACL operations that the client may perform; the smallest int32 if it was not requested.
+    ///
+    /// Versions 0 to 1. Default: `-2147483648`.
     pub authorized_operations: i32,
+    /// The processors and state stores of the topology; null unless `topology_description_status` is 3.
+    ///
+    /// Version 1, nullable. Other versions refuse any value but the default. Default: `None`.
     pub topology_description: Option<TopologyDescription<'a>>,
     /// 0 if the description was not requested, 1 if none is stored, 2 after an error, 3 if it is included.
+    ///
+    /// Version 1. Other versions refuse any value but the default.
     pub topology_description_status: i8,
+    /// Name of the assignor that computes the group's assignment.
+    ///
+    /// Version 1, nullable. Other versions leave it out. Default: `None`.
     pub assignor_name: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -216,7 +253,13 @@ impl<'a> DescribedGroup<'a> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Topology<'a> {
+    /// Epoch of the topology, which the application raises when it changes the topology.
+    ///
+    /// Versions 0 to 1.
     pub epoch: i32,
+    /// The parts of the topology that run as separate tasks; null while the coordinator cannot resolve their topics.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub subtopologies: Option<Vec<Subtopology<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -275,10 +318,25 @@ impl<'a> Topology<'a> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Subtopology<'a> {
+    /// Id of the subtopology, unique within the topology.
+    ///
+    /// Versions 0 to 1.
     pub subtopology_id: Cow<'a, str>,
+    /// Names of the topics that the subtopology reads, apart from repartition topics.
+    ///
+    /// Versions 0 to 1.
     pub source_topics: Vec<Cow<'a, str>>,
+    /// Names of the repartition topics that the subtopology writes.
+    ///
+    /// Versions 0 to 1.
     pub repartition_sink_topics: Vec<Cow<'a, str>>,
+    /// The topics that log the changes of the subtopology's state stores.
+    ///
+    /// Versions 0 to 1.
     pub state_changelog_topics: Vec<TopicInfo<'a>>,
+    /// The repartition topics that the subtopology reads.
+    ///
+    /// Versions 0 to 1.
     pub repartition_source_topics: Vec<TopicInfo<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -349,28 +407,65 @@ impl<'a> Subtopology<'a> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Member<'a> {
+    /// Id of the member within its group.
+    ///
+    /// Versions 0 to 1.
     pub member_id: Cow<'a, str>,
     /// Epoch of the member; the coordinator refuses requests with an older one.
+    ///
+    /// Versions 0 to 1.
     pub member_epoch: i32,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub instance_id: Option<Cow<'a, str>>,
-    /// Rack that the client is in, from which a near replica is chosen.
+    /// Rack that the member is in, which assignors may take into account.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub rack_id: Option<Cow<'a, str>>,
+    /// `client.id` of the member.
+    ///
+    /// Versions 0 to 1.
     pub client_id: Cow<'a, str>,
+    /// Address that the member connects from, such as `/10.0.0.1`.
+    ///
+    /// Versions 0 to 1.
     pub client_host: Cow<'a, str>,
     /// Increases with every change of the topology.
+    ///
+    /// Versions 0 to 1.
     pub topology_epoch: i32,
     /// Id of the process that the member runs in; the members of a process share their state.
+    ///
+    /// Versions 0 to 1.
     pub process_id: Cow<'a, str>,
     /// Address at which the member answers interactive queries.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub user_endpoint: Option<Endpoint<'a>>,
+    /// Labels of the member, by which standby tasks are spread.
+    ///
+    /// Versions 0 to 1.
     pub client_tags: Vec<KeyValue<'a>>,
     /// Changelog offset that the member's state of each task has reached.
+    ///
+    /// Versions 0 to 1.
     pub task_offsets: Vec<TaskOffset<'a>>,
     /// End offset of each task's changelog.
+    ///
+    /// Versions 0 to 1.
     pub task_end_offsets: Vec<TaskOffset<'a>>,
+    /// The tasks that the member has now.
+    ///
+    /// Versions 0 to 1.
     pub assignment: Assignment<'a>,
+    /// The tasks that the member is to have when the group is stable.
+    ///
+    /// Versions 0 to 1.
     pub target_assignment: Assignment<'a>,
+    /// Whether the member uses the classic group protocol.
+    ///
+    /// Versions 0 to 1.
     pub is_classic: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -481,7 +576,13 @@ impl<'a> Member<'a> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Endpoint<'a> {
+    /// Host name or IP address.
+    ///
+    /// Versions 0 to 1.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Versions 0 to 1.
     pub port: u16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -540,8 +641,17 @@ impl<'a> Endpoint<'a> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TaskOffset<'a> {
+    /// Id of the subtopology, unique within the topology.
+    ///
+    /// Versions 0 to 1.
     pub subtopology_id: Cow<'a, str>,
+    /// Index of the input partition that the task processes.
+    ///
+    /// Versions 0 to 1.
     pub partition: i32,
+    /// The offset, summed over the task's changelogs.
+    ///
+    /// Versions 0 to 1.
     pub offset: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -604,10 +714,17 @@ impl<'a> TaskOffset<'a> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Assignment<'a> {
+    /// Tasks whose records the member processes.
+    ///
+    /// Versions 0 to 1.
     pub active_tasks: Vec<TaskIds<'a>>,
     /// Tasks of which the member keeps a copy of the state, so that it can take over quickly.
+    ///
+    /// Versions 0 to 1.
     pub standby_tasks: Vec<TaskIds<'a>>,
     /// Tasks whose state the member builds up before they are assigned to it.
+    ///
+    /// Versions 0 to 1.
     pub warmup_tasks: Vec<TaskIds<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -670,7 +787,13 @@ impl<'a> Assignment<'a> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TaskIds<'a> {
+    /// Id of the subtopology, unique within the topology.
+    ///
+    /// Versions 0 to 1.
     pub subtopology_id: Cow<'a, str>,
+    /// Indexes of the input partitions, each of which is one task.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -729,7 +852,13 @@ impl<'a> TaskIds<'a> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct KeyValue<'a> {
+    /// Name of the label or setting.
+    ///
+    /// Versions 0 to 1.
     pub key: Cow<'a, str>,
+    /// Value of the label or setting.
+    ///
+    /// Versions 0 to 1.
     pub value: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -788,9 +917,21 @@ impl<'a> KeyValue<'a> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicInfo<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub name: Cow<'a, str>,
+    /// Number of partitions of the topic; 0 if it follows from the topology.
+    ///
+    /// Versions 0 to 1.
     pub partitions: i32,
+    /// Replicas of each partition; 0 for the broker's default.
+    ///
+    /// Versions 0 to 1.
     pub replication_factor: i16,
+    /// Settings with which the topic is created.
+    ///
+    /// Versions 0 to 1.
     pub topic_configs: Vec<KeyValue<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -857,7 +998,13 @@ impl<'a> TopicInfo<'a> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopologyDescription<'a> {
+    /// The parts of the topology that run as separate tasks.
+    ///
+    /// Version 1.
     pub subtopologies: Vec<TopologyDescriptionSubtopology<'a>>,
+    /// The state stores of which each instance of the application has a full copy.
+    ///
+    /// Version 1.
     pub global_stores: Vec<TopologyDescriptionGlobalStore<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -920,7 +1067,13 @@ impl<'a> TopologyDescription<'a> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopologyDescriptionSubtopology<'a> {
+    /// Id of the subtopology, unique within the topology.
+    ///
+    /// Version 1.
     pub subtopology_id: Cow<'a, str>,
+    /// The sources, processors and sinks of the subtopology.
+    ///
+    /// Version 1.
     pub nodes: Vec<TopologyDescriptionNode<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -983,12 +1136,29 @@ impl<'a> TopologyDescriptionSubtopology<'a> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopologyDescriptionNode<'a> {
+    /// Name of the node, unique within the topology.
+    ///
+    /// Version 1.
     pub name: Cow<'a, str>,
     /// 1 for a source, 2 for a processor, 3 for a sink.
+    ///
+    /// Version 1.
     pub node_type: i8,
+    /// Names of the topics that a source reads; empty for other nodes.
+    ///
+    /// Version 1.
     pub source_topics: Vec<Cow<'a, str>>,
+    /// Name of the topic that a sink writes; null for other nodes, and if the topic is chosen for each record.
+    ///
+    /// Version 1, nullable. Default: `None`.
     pub sink_topic: Option<Cow<'a, str>>,
+    /// Names of the state stores that a processor uses.
+    ///
+    /// Version 1.
     pub stores: Vec<Cow<'a, str>>,
+    /// Names of the nodes that get this node's records.
+    ///
+    /// Version 1.
     pub successors: Vec<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -1075,7 +1245,13 @@ impl<'a> TopologyDescriptionNode<'a> {
 /// A struct within [`StreamsGroupDescribeResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopologyDescriptionGlobalStore<'a> {
+    /// The node that reads the store's topic.
+    ///
+    /// Version 1.
     pub source: TopologyDescriptionNode<'a>,
+    /// The node that writes the records to the store.
+    ///
+    /// Version 1.
     pub processor: TopologyDescriptionNode<'a>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

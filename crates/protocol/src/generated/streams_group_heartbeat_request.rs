@@ -6,33 +6,73 @@ use super::super::prelude::*;
 /// Joins, keeps alive and leaves a streams group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamsGroupHeartbeatRequest<'a> {
+    /// Id of the group.
+    ///
+    /// Versions 0 to 1.
     pub group_id: Cow<'a, str>,
+    /// Id of the member, which it chooses itself and keeps while it runs.
+    ///
+    /// Versions 0 to 1.
     pub member_id: Cow<'a, str>,
     /// Epoch of the member; 0 to join the group, -1 to leave it, -2 to leave it for a while as a static member.
+    ///
+    /// Versions 0 to 1.
     pub member_epoch: i32,
+    /// Epoch of the `partitions_by_user_endpoint` that the member has last received.
+    ///
+    /// Versions 0 to 1.
     pub endpoint_information_epoch: i32,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub instance_id: Option<Cow<'a, str>>,
-    /// Rack that the client is in, from which a near replica is chosen.
+    /// Rack that the member is in, which assignors may take into account.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub rack_id: Option<Cow<'a, str>>,
     /// How long members may take to rejoin the group or to give up partitions.
+    ///
+    /// Versions 0 to 1. Default: `-1`.
     pub rebalance_timeout_ms: i32,
+    /// The application's topology; null except when the member joins.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub topology: Option<Topology<'a>>,
+    /// The tasks that the member is running; null if they have not changed.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub active_tasks: Option<Vec<TaskIds<'a>>>,
     /// Tasks of which the member keeps a copy of the state, so that it can take over quickly.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub standby_tasks: Option<Vec<TaskIds<'a>>>,
     /// Tasks whose state the member builds up before they are assigned to it.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub warmup_tasks: Option<Vec<TaskIds<'a>>>,
     /// Id of the process that the member runs in; the members of a process share their state.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub process_id: Option<Cow<'a, str>>,
     /// Address at which the member answers interactive queries.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub user_endpoint: Option<Endpoint<'a>>,
+    /// Labels of the member, by which standby tasks are spread; null if they have not changed.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub client_tags: Option<Vec<KeyValue<'a>>>,
     /// Changelog offset that the member's state of each task has reached.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub task_offsets: Option<Vec<TaskOffset<'a>>>,
     /// End offset of each task's changelog.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub task_end_offsets: Option<Vec<TaskOffset<'a>>>,
     /// Asks all members of the application to shut down.
+    ///
+    /// Versions 0 to 1.
     pub shutdown_application: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -174,7 +214,13 @@ impl Request for StreamsGroupHeartbeatRequest<'_> {
 /// A struct within [`StreamsGroupHeartbeatRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Topology<'a> {
+    /// Epoch of the topology, which the application raises when it changes the topology.
+    ///
+    /// Versions 0 to 1.
     pub epoch: i32,
+    /// The parts of the topology that run as separate tasks.
+    ///
+    /// Versions 0 to 1.
     pub subtopologies: Vec<Subtopology<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -233,13 +279,33 @@ impl<'a> Topology<'a> {
 /// A struct within [`StreamsGroupHeartbeatRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Subtopology<'a> {
+    /// Id of the subtopology, unique within the topology.
+    ///
+    /// Versions 0 to 1.
     pub subtopology_id: Cow<'a, str>,
+    /// Names of the topics that the subtopology reads, apart from repartition topics.
+    ///
+    /// Versions 0 to 1.
     pub source_topics: Vec<Cow<'a, str>>,
+    /// Regular expressions for the names of further topics that the subtopology reads.
+    ///
+    /// Versions 0 to 1.
     pub source_topic_regex: Vec<Cow<'a, str>>,
+    /// The topics that log the changes of the subtopology's state stores.
+    ///
+    /// Versions 0 to 1.
     pub state_changelog_topics: Vec<TopicInfo<'a>>,
+    /// Names of the repartition topics that the subtopology writes.
+    ///
+    /// Versions 0 to 1.
     pub repartition_sink_topics: Vec<Cow<'a, str>>,
+    /// The repartition topics that the subtopology reads.
+    ///
+    /// Versions 0 to 1.
     pub repartition_source_topics: Vec<TopicInfo<'a>>,
     /// Groups of topics that must have the same number of partitions.
+    ///
+    /// Versions 0 to 1.
     pub copartition_groups: Vec<CopartitionGroup<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -318,8 +384,17 @@ impl<'a> Subtopology<'a> {
 /// A struct within [`StreamsGroupHeartbeatRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CopartitionGroup<'a> {
+    /// Positions in the subtopology's `source_topics`.
+    ///
+    /// Versions 0 to 1.
     pub source_topics: Vec<i16>,
+    /// Positions in the subtopology's `source_topic_regex`.
+    ///
+    /// Versions 0 to 1.
     pub source_topic_regex: Vec<i16>,
+    /// Positions in the subtopology's `repartition_source_topics`.
+    ///
+    /// Versions 0 to 1.
     pub repartition_source_topics: Vec<i16>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -382,7 +457,13 @@ impl<'a> CopartitionGroup<'a> {
 /// A struct within [`StreamsGroupHeartbeatRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct KeyValue<'a> {
+    /// Name of the label or setting.
+    ///
+    /// Versions 0 to 1.
     pub key: Cow<'a, str>,
+    /// Value of the label or setting.
+    ///
+    /// Versions 0 to 1.
     pub value: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -441,9 +522,21 @@ impl<'a> KeyValue<'a> {
 /// A struct within [`StreamsGroupHeartbeatRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicInfo<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub name: Cow<'a, str>,
+    /// Number of partitions of the topic; 0 if it follows from the topology.
+    ///
+    /// Versions 0 to 1.
     pub partitions: i32,
+    /// Replicas of each partition; 0 for the broker's default.
+    ///
+    /// Versions 0 to 1.
     pub replication_factor: i16,
+    /// Settings with which the topic is created.
+    ///
+    /// Versions 0 to 1.
     pub topic_configs: Vec<KeyValue<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -510,7 +603,13 @@ impl<'a> TopicInfo<'a> {
 /// A struct within [`StreamsGroupHeartbeatRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Endpoint<'a> {
+    /// Host name or IP address.
+    ///
+    /// Versions 0 to 1.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Versions 0 to 1.
     pub port: u16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -569,8 +668,17 @@ impl<'a> Endpoint<'a> {
 /// A struct within [`StreamsGroupHeartbeatRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TaskOffset<'a> {
+    /// Id of the subtopology, unique within the topology.
+    ///
+    /// Versions 0 to 1.
     pub subtopology_id: Cow<'a, str>,
+    /// Index of the input partition that the task processes.
+    ///
+    /// Versions 0 to 1.
     pub partition: i32,
+    /// The offset, summed over the task's changelogs.
+    ///
+    /// Versions 0 to 1.
     pub offset: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -633,7 +741,13 @@ impl<'a> TaskOffset<'a> {
 /// A struct within [`StreamsGroupHeartbeatRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TaskIds<'a> {
+    /// Id of the subtopology, unique within the topology.
+    ///
+    /// Versions 0 to 1.
     pub subtopology_id: Cow<'a, str>,
+    /// Indexes of the input partitions, each of which is one task.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,29 +7,68 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamsGroupHeartbeatResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 1.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// Id of the member within its group.
+    ///
+    /// Versions 0 to 1.
     pub member_id: Cow<'a, str>,
     /// Epoch of the member; the coordinator refuses requests with an older one.
+    ///
+    /// Versions 0 to 1.
     pub member_epoch: i32,
+    /// How long the member is to wait between heartbeats, in ms.
+    ///
+    /// Versions 0 to 1.
     pub heartbeat_interval_ms: i32,
     /// Always 0.
+    ///
+    /// Version 0. Other versions refuse any value but the default.
     pub acceptable_recovery_lag_legacy: i32,
+    /// How often the member is to report the offsets of its tasks, in ms.
+    ///
+    /// Versions 0 to 1.
     pub task_offset_interval_ms: i32,
     /// A task counts as caught up if its state is at most so many offsets behind.
+    ///
+    /// Version 1. Other versions leave it out. Default: `-1`.
     pub acceptable_recovery_lag: i64,
+    /// Conditions of the group that the member should know of, such as missing topics.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub status: Option<Vec<Status<'a>>>,
+    /// The tasks that the member is to run; null if they have not changed.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub active_tasks: Option<Vec<TaskIds<'a>>>,
     /// Tasks of which the member keeps a copy of the state, so that it can take over quickly.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub standby_tasks: Option<Vec<TaskIds<'a>>>,
     /// Tasks whose state the member builds up before they are assigned to it.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub warmup_tasks: Option<Vec<TaskIds<'a>>>,
     /// Whether the member is asked to send `StreamsGroupTopologyDescriptionUpdate`.
+    ///
+    /// Version 1. Other versions refuse any value but the default.
     pub topology_description_required: bool,
+    /// Increases with every change of `partitions_by_user_endpoint`.
+    ///
+    /// Versions 0 to 1.
     pub endpoint_information_epoch: i32,
+    /// The partitions that are served at each member's address, for interactive queries; null if they have not changed.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub partitions_by_user_endpoint: Option<Vec<EndpointToPartitions<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -180,8 +219,16 @@ impl Response for StreamsGroupHeartbeatResponse<'_> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct EndpointToPartitions<'a> {
     /// Address at which the member answers interactive queries.
+    ///
+    /// Versions 0 to 1.
     pub user_endpoint: Endpoint<'a>,
+    /// Input partitions of the active tasks at this address.
+    ///
+    /// Versions 0 to 1.
     pub active_partitions: Vec<TopicPartition<'a>>,
+    /// Input partitions of the standby tasks at this address.
+    ///
+    /// Versions 0 to 1.
     pub standby_partitions: Vec<TopicPartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -244,7 +291,13 @@ impl<'a> EndpointToPartitions<'a> {
 /// A struct within [`StreamsGroupHeartbeatResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Status<'a> {
+    /// The condition: 0 stale topology, 1 missing source topics, 2 wrongly partitioned topics, 3 missing internal topics, 4 shutdown of the application, 5 delayed assignment.
+    ///
+    /// Versions 0 to 1.
     pub status_code: i8,
+    /// Explanation of the condition for people.
+    ///
+    /// Versions 0 to 1.
     pub status_detail: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -303,7 +356,13 @@ impl<'a> Status<'a> {
 /// A struct within [`StreamsGroupHeartbeatResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicPartition<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -362,7 +421,13 @@ impl<'a> TopicPartition<'a> {
 /// A struct within [`StreamsGroupHeartbeatResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TaskIds<'a> {
+    /// Id of the subtopology, unique within the topology.
+    ///
+    /// Versions 0 to 1.
     pub subtopology_id: Cow<'a, str>,
+    /// Indexes of the input partitions, each of which is one task.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -421,7 +486,13 @@ impl<'a> TaskIds<'a> {
 /// A struct within [`StreamsGroupHeartbeatResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Endpoint<'a> {
+    /// Host name or IP address.
+    ///
+    /// Versions 0 to 1.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Versions 0 to 1.
     pub port: u16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

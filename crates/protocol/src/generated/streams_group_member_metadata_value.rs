@@ -7,19 +7,40 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamsGroupMemberMetadataValue<'a> {
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub instance_id: Option<Cow<'a, str>>,
-    /// Rack that the client is in, from which a near replica is chosen.
+    /// Rack that the member is in, which assignors may take into account.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub rack_id: Option<Cow<'a, str>>,
+    /// `client.id` of the member.
+    ///
+    /// Version 0.
     pub client_id: Cow<'a, str>,
+    /// Address that the member connects from, such as `/10.0.0.1`.
+    ///
+    /// Version 0.
     pub client_host: Cow<'a, str>,
     /// How long members may take to rejoin the group or to give up partitions.
+    ///
+    /// Version 0. Default: `-1`.
     pub rebalance_timeout_ms: i32,
     /// Increases with every change of the topology.
+    ///
+    /// Version 0.
     pub topology_epoch: i32,
     /// Id of the process that the member runs in; the members of a process share their state.
+    ///
+    /// Version 0.
     pub process_id: Cow<'a, str>,
     /// Address at which the member answers interactive queries.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub user_endpoint: Option<Endpoint<'a>>,
+    /// Labels of the member, by which standby tasks are spread.
+    ///
+    /// Version 0.
     pub client_tags: Vec<KeyValue<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -115,7 +136,13 @@ impl<'a> StreamsGroupMemberMetadataValue<'a> {
 /// A struct within [`StreamsGroupMemberMetadataValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Endpoint<'a> {
+    /// Host name or IP address.
+    ///
+    /// Version 0.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Version 0.
     pub port: u16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -174,7 +201,13 @@ impl<'a> Endpoint<'a> {
 /// A struct within [`StreamsGroupMemberMetadataValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct KeyValue<'a> {
+    /// Name of the label or setting.
+    ///
+    /// Version 0.
     pub key: Cow<'a, str>,
+    /// Value of the label or setting.
+    ///
+    /// Version 0.
     pub value: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

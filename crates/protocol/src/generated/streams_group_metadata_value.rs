@@ -6,14 +6,29 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: the epoch of a streams group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamsGroupMetadataValue<'a> {
+    /// Epoch of the group; increases with every change that calls for a new assignment.
+    ///
+    /// Version 0.
     pub epoch: i32,
     /// Hash of the subscribed topics' metadata, from which the coordinator sees that they have changed.
+    ///
+    /// Version 0.
     pub metadata_hash: i64,
+    /// Epoch of the topology whose topics were last found valid, or -1.
+    ///
+    /// Version 0, tagged. Default: `-1`.
     pub validated_topology_epoch: i32,
+    /// The settings with which the last assignment was computed.
+    ///
+    /// Version 0, nullable, tagged. Default: empty, not `None`.
     pub last_assignment_configs: Option<Vec<LastAssignmentConfig<'a>>>,
     /// Topology epoch of the description that a plugin has stored.
+    ///
+    /// Version 0, tagged. Default: `-1`.
     pub stored_description_topology_epoch: i32,
     /// Topology epoch of the description that a plugin has refused.
+    ///
+    /// Version 0, tagged. Default: `-1`.
     pub failed_description_topology_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -140,7 +155,13 @@ impl<'a> StreamsGroupMetadataValue<'a> {
 /// A struct within [`StreamsGroupMetadataValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct LastAssignmentConfig<'a> {
+    /// Name of the setting.
+    ///
+    /// Version 0.
     pub key: Cow<'a, str>,
+    /// Value of the setting.
+    ///
+    /// Version 0.
     pub value: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

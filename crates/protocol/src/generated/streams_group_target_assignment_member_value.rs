@@ -6,10 +6,17 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: the tasks a streams group's member is to have.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamsGroupTargetAssignmentMemberValue<'a> {
+    /// Tasks whose records the member processes.
+    ///
+    /// Version 0.
     pub active_tasks: Vec<TaskIds<'a>>,
     /// Tasks of which the member keeps a copy of the state, so that it can take over quickly.
+    ///
+    /// Version 0.
     pub standby_tasks: Vec<TaskIds<'a>>,
     /// Tasks whose state the member builds up before they are assigned to it.
+    ///
+    /// Version 0.
     pub warmup_tasks: Vec<TaskIds<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -81,7 +88,13 @@ impl<'a> StreamsGroupTargetAssignmentMemberValue<'a> {
 /// A struct within [`StreamsGroupTargetAssignmentMemberValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TaskIds<'a> {
+    /// Id of the subtopology, unique within the topology.
+    ///
+    /// Version 0.
     pub subtopology_id: Cow<'a, str>,
+    /// Indexes of the input partitions, each of which is one task.
+    ///
+    /// Version 0.
     pub partitions: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Key of a coordinator's record: the epoch of a streams group's target assignment.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamsGroupTargetAssignmentMetadataKey<'a> {
+    /// Id of the group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
 }
 

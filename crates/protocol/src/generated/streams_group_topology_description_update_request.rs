@@ -6,9 +6,21 @@ use super::super::prelude::*;
 /// Stores the processors and state stores of a streams group's topology, for tools that display them.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamsGroupTopologyDescriptionUpdateRequest<'a> {
+    /// Id of the group.
+    ///
+    /// Version 0.
     pub group_id: Cow<'a, str>,
+    /// Id of the member within its group.
+    ///
+    /// Version 0.
     pub member_id: Cow<'a, str>,
+    /// Epoch of the topology that is described.
+    ///
+    /// Version 0.
     pub topology_epoch: i32,
+    /// The processors and state stores of the topology.
+    ///
+    /// Version 0.
     pub topology_description: TopologyDescription<'a>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -98,7 +110,13 @@ impl Request for StreamsGroupTopologyDescriptionUpdateRequest<'_> {
 /// A struct within [`StreamsGroupTopologyDescriptionUpdateRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopologyDescription<'a> {
+    /// The parts of the topology that run as separate tasks.
+    ///
+    /// Version 0.
     pub subtopologies: Vec<TopologyDescriptionSubtopology<'a>>,
+    /// The state stores of which each instance of the application has a full copy.
+    ///
+    /// Version 0.
     pub global_stores: Vec<TopologyDescriptionGlobalStore<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -157,7 +175,13 @@ impl<'a> TopologyDescription<'a> {
 /// A struct within [`StreamsGroupTopologyDescriptionUpdateRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopologyDescriptionSubtopology<'a> {
+    /// Id of the subtopology, unique within the topology.
+    ///
+    /// Version 0.
     pub subtopology_id: Cow<'a, str>,
+    /// The sources, processors and sinks of the subtopology.
+    ///
+    /// Version 0.
     pub nodes: Vec<TopologyDescriptionNode<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -216,12 +240,29 @@ impl<'a> TopologyDescriptionSubtopology<'a> {
 /// A struct within [`StreamsGroupTopologyDescriptionUpdateRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopologyDescriptionNode<'a> {
+    /// Name of the node, unique within the topology.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
     /// 1 for a source, 2 for a processor, 3 for a sink.
+    ///
+    /// Version 0.
     pub node_type: i8,
+    /// Names of the topics that a source reads; empty for other nodes.
+    ///
+    /// Version 0.
     pub source_topics: Vec<Cow<'a, str>>,
+    /// Name of the topic that a sink writes; null for other nodes, and if the topic is chosen for each record.
+    ///
+    /// Version 0, nullable. Default: `None`.
     pub sink_topic: Option<Cow<'a, str>>,
+    /// Names of the state stores that a processor uses.
+    ///
+    /// Version 0.
     pub stores: Vec<Cow<'a, str>>,
+    /// Names of the nodes that get this node's records.
+    ///
+    /// Version 0.
     pub successors: Vec<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -296,7 +337,13 @@ impl<'a> TopologyDescriptionNode<'a> {
 /// A struct within [`StreamsGroupTopologyDescriptionUpdateRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopologyDescriptionGlobalStore<'a> {
+    /// The node that reads the store's topic.
+    ///
+    /// Version 0.
     pub source: TopologyDescriptionNode<'a>,
+    /// The node that writes the records to the store.
+    ///
+    /// Version 0.
     pub processor: TopologyDescriptionNode<'a>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: the topology of a streams group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamsGroupTopologyValue<'a> {
+    /// Epoch of the topology, which the application raises when it changes the topology.
+    ///
+    /// Version 0.
     pub epoch: i32,
+    /// The parts of the topology that run as separate tasks.
+    ///
+    /// Version 0.
     pub subtopologies: Vec<Subtopology<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -74,13 +80,33 @@ impl<'a> StreamsGroupTopologyValue<'a> {
 /// A struct within [`StreamsGroupTopologyValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Subtopology<'a> {
+    /// Id of the subtopology, unique within the topology.
+    ///
+    /// Version 0.
     pub subtopology_id: Cow<'a, str>,
+    /// Names of the topics that the subtopology reads, apart from repartition topics.
+    ///
+    /// Version 0.
     pub source_topics: Vec<Cow<'a, str>>,
+    /// Regular expressions for the names of further topics that the subtopology reads.
+    ///
+    /// Version 0.
     pub source_topic_regex: Vec<Cow<'a, str>>,
+    /// The topics that log the changes of the subtopology's state stores.
+    ///
+    /// Version 0.
     pub state_changelog_topics: Vec<TopicInfo<'a>>,
+    /// Names of the repartition topics that the subtopology writes.
+    ///
+    /// Version 0.
     pub repartition_sink_topics: Vec<Cow<'a, str>>,
+    /// The repartition topics that the subtopology reads.
+    ///
+    /// Version 0.
     pub repartition_source_topics: Vec<TopicInfo<'a>>,
     /// Groups of topics that must have the same number of partitions.
+    ///
+    /// Version 0.
     pub copartition_groups: Vec<CopartitionGroup<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -159,8 +185,17 @@ impl<'a> Subtopology<'a> {
 /// A struct within [`StreamsGroupTopologyValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CopartitionGroup<'a> {
+    /// Positions in the subtopology's `source_topics`.
+    ///
+    /// Version 0.
     pub source_topics: Vec<i16>,
+    /// Positions in the subtopology's `source_topic_regex`.
+    ///
+    /// Version 0.
     pub source_topic_regex: Vec<i16>,
+    /// Positions in the subtopology's `repartition_source_topics`.
+    ///
+    /// Version 0.
     pub repartition_source_topics: Vec<i16>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -223,7 +258,13 @@ impl<'a> CopartitionGroup<'a> {
 /// A struct within [`StreamsGroupTopologyValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicConfig<'a> {
+    /// Name of the setting.
+    ///
+    /// Version 0.
     pub key: Cow<'a, str>,
+    /// Value of the setting.
+    ///
+    /// Version 0.
     pub value: Cow<'a, str>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -282,9 +323,21 @@ impl<'a> TopicConfig<'a> {
 /// A struct within [`StreamsGroupTopologyValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicInfo<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// Number of partitions of the topic; 0 if it follows from the topology.
+    ///
+    /// Version 0.
     pub partitions: i32,
+    /// Replicas of each partition; 0 for the broker's default.
+    ///
+    /// Version 0.
     pub replication_factor: i16,
+    /// Settings with which the topic is created.
+    ///
+    /// Version 0.
     pub topic_configs: Vec<TopicConfig<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,18 +6,45 @@ use super::super::prelude::*;
 /// The data that a member of a classic Kafka Streams group sends to its assignor.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SubscriptionInfoData<'a> {
+    /// Version in which this data is encoded.
+    ///
+    /// Versions 1 to 11.
     pub version: i32,
+    /// Newest version of this data that the member supports, or -1 if unknown.
+    ///
+    /// Versions 3 to 11. Other versions refuse any value but the default. Default: `-1`.
     pub latest_supported_version: i32,
     /// Id of the process that the member runs in; the members of a process share their state.
+    ///
+    /// Versions 1 to 11.
     pub process_id: Uuid,
+    /// The active tasks that the member had before the rebalance.
+    ///
+    /// Versions 1 to 6. Other versions refuse any value but the default.
     pub prev_tasks: Vec<TaskId>,
     /// Tasks of which the member keeps a copy of the state, so that it can take over quickly.
+    ///
+    /// Versions 1 to 6. Other versions refuse any value but the default.
     pub standby_tasks: Vec<TaskId>,
+    /// `host:port` at which the member answers interactive queries, in UTF-8; empty if there is none.
+    ///
+    /// Versions 2 to 11. Other versions refuse any value but the default.
     pub user_end_point: Cow<'a, [u8]>,
+    /// The progress of each task for which the member has state.
+    ///
+    /// Versions 7 to 11. Other versions refuse any value but the default.
     pub task_offset_sums: Vec<TaskOffsetSum<'a>>,
+    /// A counter that makes each subscription differ from the one before, so that rejoining starts a rebalance.
+    ///
+    /// Versions 8 to 11. Other versions refuse any value but the default.
     pub unique_field: i8,
-    /// 0 for success.
+    /// Error that the member reports to the assignor; 0 for none.
+    ///
+    /// Versions 9 to 11. Other versions refuse any value but the default.
     pub error_code: i32,
+    /// Labels of the member, by which standby tasks are spread.
+    ///
+    /// Version 11. Other versions refuse any value but the default.
     pub client_tags: Vec<ClientTag<'a>>,
 }
 
@@ -123,7 +150,13 @@ impl<'a> SubscriptionInfoData<'a> {
 /// A struct within [`SubscriptionInfoData`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TaskId {
+    /// Number of the task's subtopology.
+    ///
+    /// Versions 1 to 6.
     pub topic_group_id: i32,
+    /// Index of the input partition that the task processes.
+    ///
+    /// Versions 1 to 6.
     pub partition: i32,
 }
 
@@ -178,10 +211,25 @@ impl TaskId {
 /// A struct within [`SubscriptionInfoData`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TaskOffsetSum<'a> {
+    /// Number of the task's subtopology.
+    ///
+    /// Versions 7 to 11.
     pub topic_group_id: i32,
+    /// Index of the input partition that the task processes.
+    ///
+    /// Versions 10 to 11. Other versions refuse any value but the default.
     pub partition: i32,
+    /// Sum of the changelog offsets that the task's state has reached; -2 for a running active task.
+    ///
+    /// Versions 10 to 11. Other versions refuse any value but the default.
     pub offset_sum: i64,
+    /// Name of the topology that the task belongs to, or null if it has none.
+    ///
+    /// Versions 10 to 11, nullable. Other versions refuse any value but the default. Default: empty, not `None`.
     pub named_topology: Option<Cow<'a, str>>,
+    /// The progress of each task of the subtopology.
+    ///
+    /// Versions 7 to 9. Other versions refuse any value but the default.
     pub partition_to_offset_sum: Vec<PartitionToOffsetSum>,
 }
 
@@ -254,7 +302,13 @@ impl<'a> TaskOffsetSum<'a> {
 /// A struct within [`SubscriptionInfoData`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionToOffsetSum {
+    /// Index of the input partition that the task processes.
+    ///
+    /// Versions 7 to 9.
     pub partition: i32,
+    /// Sum of the changelog offsets that the task's state has reached; -2 for a running active task.
+    ///
+    /// Versions 7 to 9.
     pub offset_sum: i64,
 }
 
@@ -309,7 +363,13 @@ impl PartitionToOffsetSum {
 /// A struct within [`SubscriptionInfoData`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ClientTag<'a> {
+    /// Name of the label, in UTF-8.
+    ///
+    /// Version 11.
     pub key: Cow<'a, [u8]>,
+    /// Value of the label, in UTF-8.
+    ///
+    /// Version 11.
     pub value: Cow<'a, [u8]>,
 }
 

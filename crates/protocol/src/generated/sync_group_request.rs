@@ -6,14 +6,33 @@ use super::super::prelude::*;
 /// Waits for the assignment of a generation; the leader brings it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SyncGroupRequest<'a> {
+    /// Id of the group.
+    ///
+    /// Versions 0 to 5.
     pub group_id: Cow<'a, str>,
+    /// Generation of the group, from the member's last `JoinGroup` response.
+    ///
+    /// Versions 0 to 5.
     pub generation_id: i32,
+    /// Id of the member within its group.
+    ///
+    /// Versions 0 to 5.
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 3 to 5, nullable. Other versions refuse any value but the default. Default: `None`.
     pub group_instance_id: Option<Cow<'a, str>>,
     /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
+    ///
+    /// Version 5, nullable. Other versions leave it out. Default: `None`.
     pub protocol_type: Option<Cow<'a, str>>,
+    /// Name of the protocol that the group has chosen, such as `range`.
+    ///
+    /// Version 5, nullable. Other versions leave it out. Default: `None`.
     pub protocol_name: Option<Cow<'a, str>>,
+    /// The assignment of each member; empty unless the sender is the group's leader.
+    ///
+    /// Versions 0 to 5.
     pub assignments: Vec<SyncGroupRequestAssignment<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -117,7 +136,13 @@ impl Request for SyncGroupRequest<'_> {
 /// A struct within [`SyncGroupRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct SyncGroupRequestAssignment<'a> {
+    /// Id of the member within its group.
+    ///
+    /// Versions 0 to 5.
     pub member_id: Cow<'a, str>,
+    /// The member's assignment in the format of the group's protocol type; consumers use `ConsumerProtocolAssignment`.
+    ///
+    /// Versions 0 to 5.
     pub assignment: Cow<'a, [u8]>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

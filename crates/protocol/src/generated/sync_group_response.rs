@@ -7,12 +7,24 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct SyncGroupResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 1 to 5. Other versions leave it out.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 5.
     pub error_code: ErrorCode,
     /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
+    ///
+    /// Version 5, nullable. Other versions leave it out. Default: `None`.
     pub protocol_type: Option<Cow<'a, str>>,
+    /// Name of the protocol that the group has chosen, such as `range`.
+    ///
+    /// Version 5, nullable. Other versions leave it out. Default: `None`.
     pub protocol_name: Option<Cow<'a, str>>,
+    /// The member's assignment in the format of the group's protocol type; consumers use `ConsumerProtocolAssignment`.
+    ///
+    /// Versions 0 to 5.
     pub assignment: Cow<'a, [u8]>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// A topic exists, with its id.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicRecord<'a> {
+    /// Name of the topic.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// Id of the topic.
+    ///
+    /// Version 0.
     pub topic_id: Uuid,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Key of a coordinator's record: the state of a transactional id.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TransactionLogKey<'a> {
+    /// `transactional.id` of the producer.
+    ///
+    /// Version 0.
     pub transactional_id: Cow<'a, str>,
 }
 

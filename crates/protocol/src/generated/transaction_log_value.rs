@@ -6,17 +6,49 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: the state of a transactional id.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TransactionLogValue<'a> {
+    /// Id of the producer, from `InitProducerId`.
+    ///
+    /// Versions 0 to 1.
     pub producer_id: i64,
+    /// Id that the producer had before its epochs were used up, or -1.
+    ///
+    /// Version 1, tagged. Other versions refuse any value but the default. Default: `-1`.
     pub previous_producer_id: i64,
+    /// Id that the producer gets when the transaction has ended, because its epochs are used up; else -1.
+    ///
+    /// Version 1, tagged. Other versions refuse any value but the default. Default: `-1`.
     pub next_producer_id: i64,
+    /// Epoch of the producer; brokers refuse requests with an older one.
+    ///
+    /// Versions 0 to 1.
     pub producer_epoch: i16,
+    /// Epoch that the producer gets when the transaction has ended, or -1.
+    ///
+    /// Version 1, tagged. Other versions refuse any value but the default. Default: `-1`.
     pub next_producer_epoch: i16,
     /// After this time the coordinator aborts an open transaction.
+    ///
+    /// Versions 0 to 1.
     pub transaction_timeout_ms: i32,
+    /// State of the transaction: 0 empty, 1 ongoing, 2 prepare commit, 3 prepare abort, 4 complete commit, 5 complete abort, 6 dead, 7 prepare epoch fence.
+    ///
+    /// Versions 0 to 1.
     pub transaction_status: i8,
+    /// The partitions in the transaction, by topic; null if there is no transaction.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub transaction_partitions: Option<Vec<PartitionsSchema<'a>>>,
+    /// When the state last changed, in ms since 1970.
+    ///
+    /// Versions 0 to 1.
     pub transaction_last_update_timestamp_ms: i64,
+    /// When the transaction began, in ms since 1970, or -1 if there is none.
+    ///
+    /// Versions 0 to 1.
     pub transaction_start_timestamp_ms: i64,
+    /// Level of `transaction.version` by whose rules the producer runs the transaction.
+    ///
+    /// Version 1, tagged. Other versions refuse any value but the default.
     pub client_transaction_version: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -171,7 +203,13 @@ impl<'a> TransactionLogValue<'a> {
 /// A struct within [`TransactionLogValue`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionsSchema<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic: Cow<'a, str>,
+    /// Indexes of the topic's partitions in the transaction.
+    ///
+    /// Versions 0 to 1.
     pub partition_ids: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

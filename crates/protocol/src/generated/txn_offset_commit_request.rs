@@ -6,14 +6,37 @@ use super::super::prelude::*;
 /// Stores a group's offsets as part of a transaction.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TxnOffsetCommitRequest<'a> {
+    /// `transactional.id` of the producer.
+    ///
+    /// Versions 0 to 6.
     pub transactional_id: Cow<'a, str>,
+    /// Id of the group.
+    ///
+    /// Versions 0 to 6.
     pub group_id: Cow<'a, str>,
+    /// Id of the producer, from `InitProducerId`.
+    ///
+    /// Versions 0 to 6.
     pub producer_id: i64,
+    /// Epoch of the producer; brokers refuse requests with an older one.
+    ///
+    /// Versions 0 to 6.
     pub producer_epoch: i16,
+    /// Generation of a classic group, or epoch of the member in a group of the new protocol; -1 for commits from outside the group.
+    ///
+    /// Versions 3 to 6. Other versions refuse any value but the default. Default: `-1`.
     pub generation_id_or_member_epoch: i32,
+    /// Id of the member; empty for commits from outside the group.
+    ///
+    /// Versions 3 to 6. Other versions refuse any value but the default.
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
+    ///
+    /// Versions 3 to 6, nullable. Other versions refuse any value but the default. Default: `None`.
     pub group_instance_id: Option<Cow<'a, str>>,
+    /// The offsets to commit, by topic.
+    ///
+    /// Versions 0 to 6.
     pub topics: Vec<TxnOffsetCommitRequestTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -125,8 +148,17 @@ impl Request for TxnOffsetCommitRequest<'_> {
 /// A struct within [`TxnOffsetCommitRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TxnOffsetCommitRequestTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 5. Other versions leave it out.
     pub name: Cow<'a, str>,
+    /// Id of the topic, from `Metadata`.
+    ///
+    /// Version 6. Other versions leave it out.
     pub topic_id: Uuid,
+    /// The offsets to commit, by partition.
+    ///
+    /// Versions 0 to 6.
     pub partitions: Vec<TxnOffsetCommitRequestPartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -189,9 +221,21 @@ impl<'a> TxnOffsetCommitRequestTopic<'a> {
 /// A struct within [`TxnOffsetCommitRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TxnOffsetCommitRequestPartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 6.
     pub partition_index: i32,
+    /// Offset of the next record that the group is to read.
+    ///
+    /// Versions 0 to 6.
     pub committed_offset: i64,
+    /// Leader epoch of the last consumed record, or -1 if unknown.
+    ///
+    /// Versions 2 to 6. Other versions leave it out. Default: `-1`.
     pub committed_leader_epoch: i32,
+    /// Text of the application's own that is stored with the offset, or null.
+    ///
+    /// Versions 0 to 6, nullable. Default: empty, not `None`.
     pub committed_metadata: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,7 +7,12 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct TxnOffsetCommitResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 6.
     pub throttle_time_ms: i32,
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 6.
     pub topics: Vec<TxnOffsetCommitResponseTopic<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -101,8 +106,17 @@ impl Response for TxnOffsetCommitResponse<'_> {
 /// A struct within [`TxnOffsetCommitResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TxnOffsetCommitResponseTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 5. Other versions leave it out.
     pub name: Cow<'a, str>,
+    /// Id of the topic.
+    ///
+    /// Version 6. Other versions leave it out.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Versions 0 to 6.
     pub partitions: Vec<TxnOffsetCommitResponsePartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -165,8 +179,13 @@ impl<'a> TxnOffsetCommitResponseTopic<'a> {
 /// A struct within [`TxnOffsetCommitResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TxnOffsetCommitResponsePartition<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 6.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 6.
     pub error_code: ErrorCode,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// A broker is unfenced; superseded by the change of a registration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct UnfenceBrokerRecord<'a> {
+    /// Node id of the broker.
+    ///
+    /// Version 0.
     pub id: i32,
+    /// Epoch of the broker's registration.
+    ///
+    /// Version 0.
     pub epoch: i64,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

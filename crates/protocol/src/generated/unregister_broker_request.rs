@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Removes the registration of a broker that is gone.
 #[derive(Clone, Debug, PartialEq)]
 pub struct UnregisterBrokerRequest<'a> {
+    /// Node id of the broker.
+    ///
+    /// Version 0.
     pub broker_id: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Removes the registration of a controller.
 #[derive(Clone, Debug, PartialEq)]
 pub struct UnregisterControllerRecord<'a> {
+    /// Node id of the controller.
+    ///
+    /// Version 0.
     pub controller_id: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,9 +7,16 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct UpdateFeaturesRequest<'a> {
     /// How long the broker may wait before it responds.
+    ///
+    /// Versions 0 to 2. Default: `60000`.
     pub timeout_ms: i32,
+    /// The features to change.
+    ///
+    /// Versions 0 to 2.
     pub feature_updates: Vec<FeatureUpdateKey<'a>>,
     /// Whether the request is only checked and changes nothing.
+    ///
+    /// Versions 1 to 2. Other versions refuse any value but the default.
     pub validate_only: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -97,11 +104,21 @@ impl Request for UpdateFeaturesRequest<'_> {
 /// A struct within [`UpdateFeaturesRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct FeatureUpdateKey<'a> {
+    /// Name of the feature, such as `metadata.version`.
+    ///
+    /// Versions 0 to 2.
     pub feature: Cow<'a, str>,
     /// The new level of the feature; 0 removes it.
+    ///
+    /// Versions 0 to 2.
     pub max_version_level: i16,
+    /// Whether the level may be lowered; later versions have `upgrade_type` instead.
+    ///
+    /// Version 0. Other versions refuse any value but the default.
     pub allow_downgrade: bool,
     /// The allowed changes: 1 upgrades, 2 safe downgrades, 3 unsafe downgrades.
+    ///
+    /// Versions 1 to 2. Other versions refuse any value but the default. Default: `1`.
     pub upgrade_type: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

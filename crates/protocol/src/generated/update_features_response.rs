@@ -7,11 +7,20 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct UpdateFeaturesResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Versions 0 to 2.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 2.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 2, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
+    /// The result for each feature.
+    ///
+    /// Versions 0 to 1. Other versions leave it out.
     pub results: Vec<UpdatableFeatureResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -114,10 +123,17 @@ impl Response for UpdateFeaturesResponse<'_> {
 /// A struct within [`UpdateFeaturesResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct UpdatableFeatureResult<'a> {
+    /// Name of the feature, such as `metadata.version`.
+    ///
+    /// Versions 0 to 1.
     pub feature: Cow<'a, str>,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 1, nullable. Default: empty, not `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,13 +6,29 @@ use super::super::prelude::*;
 /// A voter's report of its endpoints and version range.
 #[derive(Clone, Debug, PartialEq)]
 pub struct UpdateRaftVoterRequest<'a> {
+    /// Id of the sender's cluster, which the receiver compares with its own; null skips the check.
+    ///
+    /// Version 0, nullable. Default: empty, not `None`.
     pub cluster_id: Option<Cow<'a, str>>,
     /// Leader epoch that the sender knows, which the broker compares with its own; -1 skips the check.
+    ///
+    /// Version 0.
     pub current_leader_epoch: i32,
+    /// Node id of the voter.
+    ///
+    /// Version 0.
     pub voter_id: i32,
     /// Id of the voter's metadata directory; a voter that lost its disk has a new one.
+    ///
+    /// Version 0.
     pub voter_directory_id: Uuid,
+    /// The node's listeners.
+    ///
+    /// Version 0.
     pub listeners: Vec<Listener<'a>>,
+    /// The levels of `kraft.version` that the voter supports.
+    ///
+    /// Version 0.
     pub k_raft_version_feature: KRaftVersionFeature<'a>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -110,8 +126,17 @@ impl Request for UpdateRaftVoterRequest<'_> {
 /// A struct within [`UpdateRaftVoterRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listener<'a> {
+    /// Name of the listener, such as `CONTROLLER`.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// Host name or IP address.
+    ///
+    /// Version 0.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Version 0.
     pub port: u16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -174,7 +199,13 @@ impl<'a> Listener<'a> {
 /// A struct within [`UpdateRaftVoterRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct KRaftVersionFeature<'a> {
+    /// Lowest level of the feature that the node supports.
+    ///
+    /// Version 0.
     pub min_supported_version: i16,
+    /// Highest level of the feature that the node supports.
+    ///
+    /// Version 0.
     pub max_supported_version: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -7,10 +7,16 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct UpdateRaftVoterResponse<'a> {
     /// How long the client is throttled because of a quota.
+    ///
+    /// Version 0.
     pub throttle_time_ms: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Version 0.
     pub error_code: ErrorCode,
     /// The leader, as far as the responding node knows it.
+    ///
+    /// Version 0, tagged.
     pub current_leader: CurrentLeader<'a>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -123,9 +129,21 @@ impl Response for UpdateRaftVoterResponse<'_> {
 /// A struct within [`UpdateRaftVoterResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CurrentLeader<'a> {
+    /// Node id of the leader, or -1 if none is known.
+    ///
+    /// Version 0. Default: `-1`.
     pub leader_id: i32,
+    /// Newest epoch of the quorum that the node knows.
+    ///
+    /// Version 0. Default: `-1`.
     pub leader_epoch: i32,
+    /// Host name or IP address.
+    ///
+    /// Version 0.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Version 0.
     pub port: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,11 +6,29 @@ use super::super::prelude::*;
 /// A SCRAM credential of a user is set.
 #[derive(Clone, Debug, PartialEq)]
 pub struct UserScramCredentialRecord<'a> {
+    /// Name of the user.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// The SCRAM mechanism: 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
+    ///
+    /// Version 0.
     pub mechanism: i8,
+    /// Random bytes with which the password is hashed.
+    ///
+    /// Version 0.
     pub salt: Cow<'a, [u8]>,
+    /// Hash against which the client's proof is checked (`StoredKey` of RFC 5802).
+    ///
+    /// Version 0.
     pub stored_key: Cow<'a, [u8]>,
+    /// Key with which the server proves that it knows the credential (`ServerKey` of RFC 5802).
+    ///
+    /// Version 0.
     pub server_key: Cow<'a, [u8]>,
+    /// Number of rounds with which the password is hashed.
+    ///
+    /// Version 0.
     pub iterations: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

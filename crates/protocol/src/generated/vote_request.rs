@@ -6,8 +6,17 @@ use super::super::prelude::*;
 /// Asks a voter of the quorum for its vote or pre-vote.
 #[derive(Clone, Debug, PartialEq)]
 pub struct VoteRequest<'a> {
+    /// Id of the sender's cluster, which the receiver compares with its own; null skips the check.
+    ///
+    /// Versions 0 to 2, nullable. Default: `None`.
     pub cluster_id: Option<Cow<'a, str>>,
+    /// Node id of the voter that the request is meant for, or -1 if unknown.
+    ///
+    /// Versions 1 to 2. Other versions leave it out. Default: `-1`.
     pub voter_id: i32,
+    /// The quorum's log, which is partition 0 of `__cluster_metadata`.
+    ///
+    /// Versions 0 to 2.
     pub topics: Vec<TopicData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -93,7 +102,13 @@ impl Request for VoteRequest<'_> {
 /// A struct within [`VoteRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicData<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 2.
     pub topic_name: Cow<'a, str>,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Versions 0 to 2.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -152,16 +167,37 @@ impl<'a> TopicData<'a> {
 /// A struct within [`VoteRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 2.
     pub partition_index: i32,
+    /// Epoch in which the candidate wants to lead; in a pre-vote, its current epoch.
+    ///
+    /// Versions 0 to 2.
     pub replica_epoch: i32,
+    /// Node id of the candidate.
+    ///
+    /// Versions 0 to 2.
     pub replica_id: i32,
     /// Id of the replica's log directory; a replica that lost its disk has a new one.
+    ///
+    /// Versions 1 to 2. Other versions leave it out.
     pub replica_directory_id: Uuid,
     /// Id of the voter's metadata directory; a voter that lost its disk has a new one.
+    ///
+    /// Versions 1 to 2. Other versions leave it out.
     pub voter_directory_id: Uuid,
+    /// Leader epoch of the last record in the candidate's log.
+    ///
+    /// Versions 0 to 2.
     pub last_offset_epoch: i32,
+    /// End offset of the candidate's log.
+    ///
+    /// Versions 0 to 2.
     pub last_offset: i64,
     /// Only asks whether a vote would be granted; no node changes its epoch.
+    ///
+    /// Version 2. Other versions refuse any value but the default.
     pub pre_vote: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

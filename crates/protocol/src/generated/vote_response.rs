@@ -6,10 +6,17 @@ use super::super::prelude::*;
 /// Answer to `Vote`: whether it is granted, and the leader, as far as the voter knows it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct VoteResponse<'a> {
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 2.
     pub error_code: ErrorCode,
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 2.
     pub topics: Vec<TopicData<'a>>,
     /// Addresses of the leaders that this response names.
+    ///
+    /// Versions 1 to 2, tagged. Other versions refuse any value but the default.
     pub node_endpoints: Vec<NodeEndpoint<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -126,7 +133,13 @@ impl Response for VoteResponse<'_> {
 /// A struct within [`VoteResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicData<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 0 to 2.
     pub topic_name: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Versions 0 to 2.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -185,11 +198,25 @@ impl<'a> TopicData<'a> {
 /// A struct within [`VoteResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 2.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 2.
     pub error_code: ErrorCode,
+    /// Node id of the leader, or -1 if none is known.
+    ///
+    /// Versions 0 to 2.
     pub leader_id: i32,
+    /// Newest epoch of the quorum that the node knows.
+    ///
+    /// Versions 0 to 2.
     pub leader_epoch: i32,
+    /// Whether the voter gives the candidate its vote.
+    ///
+    /// Versions 0 to 2.
     pub vote_granted: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -260,8 +287,17 @@ impl<'a> PartitionData<'a> {
 /// A struct within [`VoteResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeEndpoint<'a> {
+    /// Id of the node.
+    ///
+    /// Versions 1 to 2.
     pub node_id: i32,
+    /// Host name or IP address.
+    ///
+    /// Versions 1 to 2.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Versions 1 to 2.
     pub port: u16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// The voters of the quorum, in a control batch of the metadata log.
 #[derive(Clone, Debug, PartialEq)]
 pub struct VotersRecord<'a> {
+    /// Version in which this record is encoded.
+    ///
+    /// Version 0.
     pub version: i16,
+    /// All voters of the quorum.
+    ///
+    /// Version 0.
     pub voters: Vec<Voter<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -72,10 +78,21 @@ impl<'a> VotersRecord<'a> {
 /// A struct within [`VotersRecord`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Voter<'a> {
+    /// Node id of the voter.
+    ///
+    /// Version 0.
     pub voter_id: i32,
     /// Id of the voter's metadata directory; a voter that lost its disk has a new one.
+    ///
+    /// Version 0.
     pub voter_directory_id: Uuid,
+    /// The voter's listeners.
+    ///
+    /// Version 0.
     pub endpoints: Vec<Endpoint<'a>>,
+    /// The levels of `kraft.version` that the voter supports.
+    ///
+    /// Version 0.
     pub k_raft_version_feature: KRaftVersionFeature<'a>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -142,8 +159,17 @@ impl<'a> Voter<'a> {
 /// A struct within [`VotersRecord`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Endpoint<'a> {
+    /// Name of the listener, such as `CONTROLLER`.
+    ///
+    /// Version 0.
     pub name: Cow<'a, str>,
+    /// Host name or IP address.
+    ///
+    /// Version 0.
     pub host: Cow<'a, str>,
+    /// TCP port.
+    ///
+    /// Version 0.
     pub port: u16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -206,7 +232,13 @@ impl<'a> Endpoint<'a> {
 /// A struct within [`VotersRecord`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct KRaftVersionFeature<'a> {
+    /// Lowest level of the feature that the node supports.
+    ///
+    /// Version 0.
     pub min_supported_version: i16,
+    /// Highest level of the feature that the node supports.
+    ///
+    /// Version 0.
     pub max_supported_version: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

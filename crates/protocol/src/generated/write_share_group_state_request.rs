@@ -6,7 +6,13 @@ use super::super::prelude::*;
 /// Writes changes to the state of share partitions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WriteShareGroupStateRequest<'a> {
+    /// Id of the share group.
+    ///
+    /// Versions 0 to 1.
     pub group_id: Cow<'a, str>,
+    /// The partitions that the request is about, by topic.
+    ///
+    /// Versions 0 to 1.
     pub topics: Vec<WriteStateData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -88,7 +94,13 @@ impl Request for WriteShareGroupStateRequest<'_> {
 /// A struct within [`WriteShareGroupStateRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct WriteStateData<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_id: Uuid,
+    /// The partitions of the topic that the request is about.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<PartitionData<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -147,12 +159,29 @@ impl<'a> WriteStateData<'a> {
 /// A struct within [`WriteShareGroupStateRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionData<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 1.
     pub partition: i32,
     /// Epoch of the share partition's state; the share coordinator refuses requests with an older one.
+    ///
+    /// Versions 0 to 1.
     pub state_epoch: i32,
+    /// Leader epoch of the partition, by which the share coordinator recognizes a former leader.
+    ///
+    /// Versions 0 to 1.
     pub leader_epoch: i32,
+    /// First offset that the group has not finished with; -1 if it does not change.
+    ///
+    /// Versions 0 to 1.
     pub start_offset: i64,
+    /// Number of records from the start offset on that will not be delivered again, or -1 if unknown.
+    ///
+    /// Version 1. Other versions leave it out. Default: `-1`.
     pub delivery_complete_count: i32,
+    /// The delivery state of ranges of offsets from the start offset on.
+    ///
+    /// Versions 0 to 1.
     pub state_batches: Vec<StateBatch<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -227,11 +256,21 @@ impl<'a> PartitionData<'a> {
 /// A struct within [`WriteShareGroupStateRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct StateBatch<'a> {
+    /// First offset of the range.
+    ///
+    /// Versions 0 to 1.
     pub first_offset: i64,
+    /// Last offset of the range, inclusive.
+    ///
+    /// Versions 0 to 1.
     pub last_offset: i64,
     /// State of the records: 0 available, 2 acknowledged, 4 archived.
+    ///
+    /// Versions 0 to 1.
     pub delivery_state: i8,
     /// How often the records have been delivered.
+    ///
+    /// Versions 0 to 1.
     pub delivery_count: i16,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

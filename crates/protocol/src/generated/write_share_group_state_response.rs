@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Answer to `WriteShareGroupState`: the result for each partition.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WriteShareGroupStateResponse<'a> {
+    /// The results, by topic.
+    ///
+    /// Versions 0 to 1.
     pub results: Vec<WriteStateResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -91,7 +94,13 @@ impl Response for WriteShareGroupStateResponse<'_> {
 /// A struct within [`WriteShareGroupStateResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct WriteStateResult<'a> {
+    /// Id of the topic.
+    ///
+    /// Versions 0 to 1.
     pub topic_id: Uuid,
+    /// The result for each partition.
+    ///
+    /// Versions 0 to 1.
     pub partitions: Vec<PartitionResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -150,10 +159,17 @@ impl<'a> WriteStateResult<'a> {
 /// A struct within [`WriteShareGroupStateResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionResult<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 0 to 1.
     pub partition: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 0 to 1.
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
+    ///
+    /// Versions 0 to 1, nullable. Default: `None`.
     pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

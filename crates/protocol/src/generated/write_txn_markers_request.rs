@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Tells partition leaders how transactions ended.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WriteTxnMarkersRequest<'a> {
+    /// The transactions to end.
+    ///
+    /// Versions 1 to 2.
     pub markers: Vec<WritableTxnMarker<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -83,13 +86,29 @@ impl Request for WriteTxnMarkersRequest<'_> {
 /// A struct within [`WriteTxnMarkersRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct WritableTxnMarker<'a> {
+    /// Id of the producer, from `InitProducerId`.
+    ///
+    /// Versions 1 to 2.
     pub producer_id: i64,
+    /// Epoch of the producer; brokers refuse requests with an older one.
+    ///
+    /// Versions 1 to 2.
     pub producer_epoch: i16,
     /// Whether the transaction was committed (true) or aborted (false).
+    ///
+    /// Versions 1 to 2.
     pub transaction_result: bool,
+    /// The partitions that get the marker, by topic.
+    ///
+    /// Versions 1 to 2.
     pub topics: Vec<WritableTxnMarkerTopic<'a>>,
     /// Epoch of the transaction coordinator; partition leaders refuse markers with an older one.
+    ///
+    /// Versions 1 to 2.
     pub coordinator_epoch: i32,
+    /// Level of `transaction.version` under which the transaction ran; from level 2, the marker must have a newer producer epoch than the records.
+    ///
+    /// Version 2. Other versions leave it out.
     pub transaction_version: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -164,7 +183,13 @@ impl<'a> WritableTxnMarker<'a> {
 /// A struct within [`WriteTxnMarkersRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct WritableTxnMarkerTopic<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 1 to 2.
     pub name: Cow<'a, str>,
+    /// Indexes of the partitions.
+    ///
+    /// Versions 1 to 2.
     pub partition_indexes: Vec<i32>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// Answer to `WriteTxnMarkers`: the result for each producer and partition.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WriteTxnMarkersResponse<'a> {
+    /// The result for each producer.
+    ///
+    /// Versions 1 to 2.
     pub markers: Vec<WritableTxnMarkerResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -93,7 +96,13 @@ impl Response for WriteTxnMarkersResponse<'_> {
 /// A struct within [`WriteTxnMarkersResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct WritableTxnMarkerResult<'a> {
+    /// Id of the producer, from `InitProducerId`.
+    ///
+    /// Versions 1 to 2.
     pub producer_id: i64,
+    /// The results, by topic.
+    ///
+    /// Versions 1 to 2.
     pub topics: Vec<WritableTxnMarkerTopicResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -152,7 +161,13 @@ impl<'a> WritableTxnMarkerResult<'a> {
 /// A struct within [`WriteTxnMarkersResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct WritableTxnMarkerTopicResult<'a> {
+    /// Name of the topic.
+    ///
+    /// Versions 1 to 2.
     pub name: Cow<'a, str>,
+    /// The result for each partition.
+    ///
+    /// Versions 1 to 2.
     pub partitions: Vec<WritableTxnMarkerPartitionResult<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -211,8 +226,13 @@ impl<'a> WritableTxnMarkerTopicResult<'a> {
 /// A struct within [`WriteTxnMarkersResponse`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct WritableTxnMarkerPartitionResult<'a> {
+    /// Index of the partition in its topic, from 0.
+    ///
+    /// Versions 1 to 2.
     pub partition_index: i32,
-    /// 0 for success.
+    /// The error, or `ErrorCode::NONE` for success.
+    ///
+    /// Versions 1 to 2.
     pub error_code: ErrorCode,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -6,6 +6,9 @@ use super::super::prelude::*;
 /// How far a migration from ZooKeeper has come.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ZkMigrationStateRecord<'a> {
+    /// State of the migration: 0 none, 1 running, 2 being prepared, 3 finished.
+    ///
+    /// Version 0.
     pub zk_migration_state: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
