@@ -6,7 +6,7 @@
 //!
 //! acks: int16 0+ // how many replicas must have it
 //! topicData: []TopicProduceData 0+ // the records, by topic
-//!   name: string 0-12 ignorable key entity topicName // name of the topic
+//!   name: string 0-12 ignorable needed-without topicId key entity topicName // name of the topic
 //!
 //! struct Shared 0+
 //!   field: int32 0+ // its meaning
@@ -15,6 +15,9 @@
 //! A field is `name: type versions`, followed by any of `null V`, `tag N V`, `default D`, `ignorable`, `key`, `flexible
 //! V` and `entity E`, and by ` // ` and its description. Indented lines are the fields of the struct above
 //! them. Versions are `3`, `3-5`, `3+` or `none`.
+//!
+//! These attributes are Kafka's. Two more mark an ignorable field of a request that cannot be left out without a change of
+//! the request's meaning: `needed`, and `needed-without F` if the field `F` of the same struct can take its place.
 
 /// A range of versions, both ends included.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,6 +90,17 @@ pub enum Type {
     Array(Box<Self>),
 }
 
+/// The effect of encoding a field's value at a version that lacks the field. The default value is always left out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum IfAbsent {
+    /// The value is left out.
+    LeftOut,
+    /// Encoding fails.
+    Refused,
+    /// Encoding fails unless the field of this name, in the same struct, is set.
+    RefusedWithout(String),
+}
+
 /// One field.
 #[derive(Clone, Debug)]
 pub struct Field {
@@ -104,8 +118,10 @@ pub struct Field {
     pub tag: Option<(u32, Versions)>,
     /// Default in schema form.
     pub default: Option<String>,
-    /// Whether a version that lacks the field may drop its value.
+    /// Whether Apache Kafka drops the value at a version that lacks the field.
     pub ignorable: bool,
+    /// The behaviour of the generated code at such a version.
+    pub if_absent: IfAbsent,
     /// Versions in which the field has the compact form, if they are not those of the message.
     pub flexible: Option<Versions>,
 }
@@ -294,6 +310,7 @@ fn field(line: &str) -> Option<Field> {
         tag: None,
         default: None,
         ignorable: false,
+        if_absent: IfAbsent::Refused,
         flexible: None,
     };
     while let Some(word) = words.next() {
@@ -303,7 +320,14 @@ fn field(line: &str) -> Option<Field> {
                 field.tag = Some((words.next()?.parse().ok()?, Versions::parse(words.next()?)?));
             }
             "default" => field.default = Some(words.next()?.trim_matches('"').to_owned()),
-            "ignorable" => field.ignorable = true,
+            "ignorable" => {
+                field.ignorable = true;
+                field.if_absent = IfAbsent::LeftOut;
+            }
+            "needed" if field.ignorable => field.if_absent = IfAbsent::Refused,
+            "needed-without" if field.ignorable => {
+                field.if_absent = IfAbsent::RefusedWithout(words.next()?.to_owned());
+            }
             "key" => {}
             "flexible" => field.flexible = Some(Versions::parse(words.next()?)?),
             "entity" => drop(words.next()?),

@@ -158,8 +158,31 @@
 //! request with bytes after its last field, call [`Reader::finish`] after decoding it. The types of stored records and
 //! of the consumer protocol do not check the version, since Kafka reads some of them at versions that it does not know.
 //!
-//! A field that the version does not have is left out if the protocol allows that. Otherwise encoding
-//! fails with an [`EncodeError`] that names the field.
+//! The documentation of each field gives its versions. If you set a field that the chosen version lacks, encoding fails with
+//! an [`EncodeError`] that names it, unless the message means the same without it. Hints such as `rack_id` are left out, and
+//! so are `unknown_tags` and checks that an older broker cannot make, such as `current_leader_epoch`.
+//!
+//! Newer versions of several APIs identify a topic by its id instead of its name. Set both, and the request can be encoded
+//! at every version:
+//!
+//! ```
+//! use ottla_protocol::{
+//!     Uuid, encode_request,
+//!     messages::{ProduceRequest, RequestHeader, produce_request::TopicProduceData},
+//! };
+//!
+//! let topic = TopicProduceData { name: "orders".into(), ..Default::default() };
+//! let mut request = ProduceRequest { topic_data: vec![topic], ..Default::default() };
+//! let header = RequestHeader::default();
+//! assert_eq!(
+//!     encode_request(13, &header, &request).unwrap_err().to_string(),
+//!     "TopicProduceData::name: is not sent in version 13. Set `topic_id`, or choose another version"
+//! );
+//!
+//! request.topic_data[0].topic_id = Uuid([7; 16]); // From a Metadata response.
+//! assert!(encode_request(13, &header, &request).is_ok());
+//! assert!(encode_request(12, &header, &request).is_ok());
+//! ```
 //!
 //! # Stored records
 //!

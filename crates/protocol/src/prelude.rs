@@ -19,6 +19,18 @@ pub(crate) const fn not_in_version(what: &'static str, version: i16) -> EncodeEr
 }
 
 #[cold]
+pub(crate) const fn needs_other(
+    what: &'static str,
+    version: i16,
+    other: &'static str,
+) -> EncodeError {
+    EncodeError {
+        what,
+        kind: EncodeErrorKind::NeedsOtherField { version, other },
+    }
+}
+
+#[cold]
 pub(crate) const fn null_in_version(what: &'static str, version: i16) -> EncodeError {
     EncodeError {
         what,

@@ -104,10 +104,18 @@ pub struct EncodeError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum EncodeErrorKind {
-    /// The field has a value other than its default, the version does not have the field, and the
-    /// protocol does not allow leaving it out.
+    /// The field has a value other than its default, the version does not have the field, and leaving
+    /// it out would change the meaning of the message.
     #[error("cannot be set in version {0}")]
     NotInVersion(i16),
+    /// The version does not have the field, and the field that takes its place is not set.
+    #[error("is not sent in version {version}. Set `{other}`, or choose another version")]
+    NeedsOtherField {
+        /// The version of the message.
+        version: i16,
+        /// The field of the same struct that this version has instead, such as `topic_id`.
+        other: &'static str,
+    },
     /// The field is null, and it is not nullable in this version.
     #[error("cannot be null in version {0}")]
     NullInVersion(i16),

@@ -1,7 +1,7 @@
 //! Generates the `encode` function of a struct: fields in order, then tagged fields that differ from their defaults.
 
 use super::{Gen, condition, default_of, ident, method, unreachable_kind};
-use crate::schema::{Field, Struct, Type, Versions};
+use crate::schema::{Field, IfAbsent, Struct, Type, Versions};
 
 impl Gen<'_> {
     pub(super) fn encode(&mut self, item: &Struct, flexible: bool) {
@@ -20,19 +20,16 @@ impl Gen<'_> {
                 .tag
                 .map_or(field.versions, |(_, versions)| versions)
                 .and(all);
-            let absent = (!field.ignorable).then(|| {
-                format!(
-                    "if {} {{\n            return Err(not_in_version(\"{}\", version));\n        }}",
-                    self.differs(field),
-                    field.name
-                )
-            });
+            let absent = self.check_of_absent(item, field);
             let write = if tagged {
                 String::new()
             } else {
                 self.write_statement(field, have)
             };
             match (condition(have, all), absent) {
+                (_, Some(absent)) if have.is_empty() && self.message.kind == "request" => {
+                    emitln!(self.out, "        {absent}");
+                }
                 _ if have.is_empty() => {}
                 (None, _) => {
                     emitln!(self.out, "        {write}");
@@ -50,6 +47,33 @@ impl Gen<'_> {
             self.encode_tags(item);
         }
         self.out.push_str("        Ok(())\n    }\n\n");
+    }
+
+    /// The statement that refuses a value of the field at a version that lacks it; `None` if the value is left out.
+    fn check_of_absent(&self, item: &Struct, field: &Field) -> Option<String> {
+        let mut when = self.differs(field);
+        let error = match &field.if_absent {
+            IfAbsent::LeftOut => return None,
+            IfAbsent::Refused => format!("not_in_version(\"{}\", version)", field.name),
+            IfAbsent::RefusedWithout(other) => {
+                let Some(other) = item.fields.iter().find(|it| it.name == *other) else {
+                    return Some(format!(
+                        "{{ compile_error!(\"{} has no field {other}\") }}",
+                        item.name
+                    ));
+                };
+                emit!(when, " && {}", is_unset(other));
+                format!(
+                    "needs_other(\"{}::{}\", version, \"{}\")",
+                    item.name,
+                    ident(field),
+                    ident(other)
+                )
+            }
+        };
+        Some(format!(
+            "if {when} {{\n            return Err({error});\n        }}"
+        ))
     }
 
     fn differs(&self, field: &Field) -> String {
@@ -218,5 +242,17 @@ impl Gen<'_> {
                 Type::Bytes | Type::Records | Type::Array(_) => unreachable_kind(),
             },
         }
+    }
+}
+
+/// The condition that a field identifies nothing: it is null, empty or zero.
+fn is_unset(field: &Field) -> String {
+    let name = ident(field);
+    match (&field.kind, field.nullable.is_empty()) {
+        (Type::String | Type::Array(_), true) => format!("self.{name}.is_empty()"),
+        (Type::String | Type::Array(_), false) => {
+            format!("self.{name}.as_ref().is_none_or(|value| value.is_empty())")
+        }
+        _ => format!("self.{name} == {}", default_of(field)),
     }
 }

@@ -1,7 +1,7 @@
 //! Generates the doc comment of a field: its description, its versions and its default.
 
-use super::{default_of, number};
-use crate::schema::{Field, Message, Struct, Type, Versions, struct_name};
+use super::{default_of, number, snake};
+use crate::schema::{Field, IfAbsent, Message, Struct, Type, Versions, struct_name};
 
 pub(super) fn comment(message: &Message, item: &Struct, field: &Field) -> String {
     let all = versions_of(message, item);
@@ -61,10 +61,15 @@ fn range(Versions { first, last }: Versions) -> String {
 
 /// The effect of encoding a value of the field at a version that lacks the field.
 fn in_other_versions(field: &Field) -> String {
-    if field.ignorable {
-        "Other versions leave it out".to_owned()
-    } else {
-        "Other versions refuse any value but the default".to_owned()
+    match &field.if_absent {
+        IfAbsent::LeftOut => "Other versions leave it out".to_owned(),
+        IfAbsent::Refused => "Other versions refuse any value but the default".to_owned(),
+        IfAbsent::RefusedWithout(other) => {
+            format!(
+                "Other versions need `{}`, and refuse this field without it",
+                snake(other)
+            )
+        }
     }
 }
 

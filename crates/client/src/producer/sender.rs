@@ -23,7 +23,7 @@ use crate::{
     cluster::{Abandon, Role},
     connection::Reply,
     coordinator::millis,
-    record_requests::{add_produce, answer_for, result_of},
+    record_requests::{add_produce, answer_for, result_of, version_for},
 };
 
 const LOGGER: &str = "org.apache.kafka.clients.producer.internals.Sender";
@@ -265,7 +265,8 @@ fn start(
     connection: &Connection,
     batches: &[Drained],
 ) -> Result<Started, ClientError> {
-    let mut version = connection.version_of(ApiKey::PRODUCE)?;
+    let topic_ids = batches.iter().map(|it| it.topic_id);
+    let mut version = version_for(connection, ApiKey::PRODUCE, topic_ids)?;
     let transactions = shared.transactions.as_ref();
     if transactions.is_some()
         && !shared

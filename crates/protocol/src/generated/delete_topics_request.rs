@@ -12,7 +12,7 @@ pub struct DeleteTopicsRequest<'a> {
     pub topics: Vec<DeleteTopicState<'a>>,
     /// Names of the topics to delete.
     ///
-    /// Versions 1 to 5. Other versions leave it out.
+    /// Versions 1 to 5. Other versions need `topics`, and refuse this field without it.
     pub topic_names: Vec<Cow<'a, str>>,
     /// How long the broker may wait before it responds.
     ///
@@ -72,7 +72,9 @@ impl<'a> DeleteTopicsRequest<'a> {
         if version >= 6 { w.array(form, &self.topics, version, DeleteTopicState::encode)?; } else if !self.topics.is_empty() {
             return Err(not_in_version("topics", version));
         }
-        if version <= 5 { w.strings(form, &self.topic_names)?; }
+        if version <= 5 { w.strings(form, &self.topic_names)?; } else if !self.topic_names.is_empty() && self.topics.is_empty() {
+            return Err(needs_other("DeleteTopicsRequest::topic_names", version, "topics"));
+        }
         w.i32(self.timeout_ms);
         if form == Form::Compact {
             self.unknown_tags.encode(w);

@@ -181,11 +181,11 @@ pub struct PartitionData<'a> {
     pub leader_epoch: i32,
     /// Voters in the order in which they should become leader, the most caught up first.
     ///
-    /// Version 0. Other versions leave it out.
+    /// Version 0. Other versions need `preferred_candidates`, and refuse this field without it.
     pub preferred_successors: Vec<i32>,
     /// Voters in the order in which they should become leader, the most caught up first.
     ///
-    /// Version 1. Other versions leave it out.
+    /// Version 1. Other versions need `preferred_successors`, and refuse this field without it.
     pub preferred_candidates: Vec<ReplicaInfo<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -230,8 +230,12 @@ impl<'a> PartitionData<'a> {
         w.i32(self.partition_index);
         w.i32(self.leader_id);
         w.i32(self.leader_epoch);
-        if version <= 0 { w.array_of(form, &self.preferred_successors, Writer::i32)?; }
-        if version >= 1 { w.array(form, &self.preferred_candidates, version, ReplicaInfo::encode)?; }
+        if version <= 0 { w.array_of(form, &self.preferred_successors, Writer::i32)?; } else if !self.preferred_successors.is_empty() && self.preferred_candidates.is_empty() {
+            return Err(needs_other("PartitionData::preferred_successors", version, "preferred_candidates"));
+        }
+        if version >= 1 { w.array(form, &self.preferred_candidates, version, ReplicaInfo::encode)?; } else if !self.preferred_candidates.is_empty() && self.preferred_successors.is_empty() {
+            return Err(needs_other("PartitionData::preferred_candidates", version, "preferred_successors"));
+        }
         if form == Form::Compact {
             self.unknown_tags.encode(w);
         }

@@ -36,7 +36,7 @@ pub struct FetchRequest<'a> {
     pub isolation_level: i8,
     /// Id of the fetch session; 0 for none.
     ///
-    /// Versions 7 to 18. Other versions leave it out.
+    /// Versions 7 to 18. Other versions refuse any value but the default.
     pub session_id: i32,
     /// Epoch of the fetch session; 0 starts a session, -1 ends it or fetches without one.
     ///
@@ -146,7 +146,9 @@ impl<'a> FetchRequest<'a> {
         w.i32(self.min_bytes);
         w.i32(self.max_bytes);
         w.i8(self.isolation_level);
-        if version >= 7 { w.i32(self.session_id); }
+        if version >= 7 { w.i32(self.session_id); } else if self.session_id != 0 {
+            return Err(not_in_version("sessionId", version));
+        }
         if version >= 7 { w.i32(self.session_epoch); }
         w.array(form, &self.topics, version, FetchTopic::encode)?;
         if version >= 7 { w.array(form, &self.forgotten_topics_data, version, ForgottenTopic::encode)?; } else if !self.forgotten_topics_data.is_empty() {
@@ -278,11 +280,11 @@ impl<'a> ReplicaState<'a> {
 pub struct FetchTopic<'a> {
     /// Name of the topic.
     ///
-    /// Versions 4 to 12. Other versions leave it out.
+    /// Versions 4 to 12. Other versions need `topic_id`, and refuse this field without it.
     pub topic: Cow<'a, str>,
     /// Id of the topic, from `Metadata`.
     ///
-    /// Versions 13 to 18. Other versions leave it out.
+    /// Versions 13 to 18. Other versions need `topic`, and refuse this field without it.
     pub topic_id: Uuid,
     /// The partitions to read.
     ///
@@ -324,8 +326,12 @@ impl<'a> FetchTopic<'a> {
     /// If a field is set that `version` cannot express.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 12);
-        if version <= 12 { w.string_as(form, &self.topic)?; }
-        if version >= 13 { w.uuid(self.topic_id); }
+        if version <= 12 { w.string_as(form, &self.topic)?; } else if !self.topic.is_empty() && self.topic_id == Uuid::ZERO {
+            return Err(needs_other("FetchTopic::topic", version, "topic_id"));
+        }
+        if version >= 13 { w.uuid(self.topic_id); } else if self.topic_id != Uuid::ZERO && self.topic.is_empty() {
+            return Err(needs_other("FetchTopic::topic_id", version, "topic"));
+        }
         w.array(form, &self.partitions, version, FetchPartition::encode)?;
         if form == Form::Compact {
             self.unknown_tags.encode(w);
@@ -493,11 +499,11 @@ impl<'a> FetchPartition<'a> {
 pub struct ForgottenTopic<'a> {
     /// Name of the topic.
     ///
-    /// Versions 7 to 12. Other versions leave it out.
+    /// Versions 7 to 12. Other versions need `topic_id`, and refuse this field without it.
     pub topic: Cow<'a, str>,
     /// Id of the topic, from `Metadata`.
     ///
-    /// Versions 13 to 18. Other versions leave it out.
+    /// Versions 13 to 18. Other versions need `topic`, and refuse this field without it.
     pub topic_id: Uuid,
     /// Indexes of the partitions to remove from the session.
     ///
@@ -539,8 +545,12 @@ impl<'a> ForgottenTopic<'a> {
     /// If a field is set that `version` cannot express.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 12);
-        if (7..=12).contains(&version) { w.string_as(form, &self.topic)?; }
-        if version >= 13 { w.uuid(self.topic_id); }
+        if (7..=12).contains(&version) { w.string_as(form, &self.topic)?; } else if !self.topic.is_empty() && self.topic_id == Uuid::ZERO {
+            return Err(needs_other("ForgottenTopic::topic", version, "topic_id"));
+        }
+        if version >= 13 { w.uuid(self.topic_id); } else if self.topic_id != Uuid::ZERO && self.topic.is_empty() {
+            return Err(needs_other("ForgottenTopic::topic_id", version, "topic"));
+        }
         if version >= 7 { w.array_of(form, &self.partitions, Writer::i32)?; } else if !self.partitions.is_empty() {
             return Err(not_in_version("partitions", version));
         }

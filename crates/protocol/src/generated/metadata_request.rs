@@ -118,7 +118,7 @@ impl Request for MetadataRequest<'_> {
 pub struct MetadataRequestTopic<'a> {
     /// Id of the topic, which brokers accept from version 12; zero to ask by name.
     ///
-    /// Versions 10 to 13. Other versions leave it out.
+    /// Versions 10 to 13. Other versions need `name`, and refuse this field without it.
     pub topic_id: Uuid,
     /// Name of the topic; null to ask by id, which brokers accept from version 12.
     ///
@@ -158,7 +158,9 @@ impl<'a> MetadataRequestTopic<'a> {
     /// If a field is set that `version` cannot express.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 9);
-        if version >= 10 { w.uuid(self.topic_id); }
+        if version >= 10 { w.uuid(self.topic_id); } else if self.topic_id != Uuid::ZERO && self.name.as_ref().is_none_or(|value| value.is_empty()) {
+            return Err(needs_other("MetadataRequestTopic::topic_id", version, "name"));
+        }
         match &self.name { Some(value) => { w.string_as(form, value)?; } None => { if version >= 10 { w.nullable_string_as(form, None)?; } else { return Err(null_in_version("name", version)); } } }
         if form == Form::Compact {
             self.unknown_tags.encode(w);

@@ -24,7 +24,7 @@ pub struct OffsetCommitRequest<'a> {
     pub group_instance_id: Option<Cow<'a, str>>,
     /// How long the offsets are kept, in ms; -1 for the broker's setting.
     ///
-    /// Versions 2 to 4. Other versions leave it out. Default: `-1`.
+    /// Versions 2 to 4. Other versions refuse any value but the default. Default: `-1`.
     pub retention_time_ms: i64,
     /// The offsets to commit, by topic.
     ///
@@ -93,7 +93,9 @@ impl<'a> OffsetCommitRequest<'a> {
         if version >= 7 { match &self.group_instance_id { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } } } else if self.group_instance_id.is_some() {
             return Err(not_in_version("groupInstanceId", version));
         }
-        if version <= 4 { w.i64(self.retention_time_ms); }
+        if version <= 4 { w.i64(self.retention_time_ms); } else if self.retention_time_ms != -1 {
+            return Err(not_in_version("retentionTimeMs", version));
+        }
         w.array(form, &self.topics, version, OffsetCommitRequestTopic::encode)?;
         if form == Form::Compact {
             self.unknown_tags.encode(w);
@@ -130,11 +132,11 @@ impl Request for OffsetCommitRequest<'_> {
 pub struct OffsetCommitRequestTopic<'a> {
     /// Name of the topic.
     ///
-    /// Versions 2 to 9. Other versions leave it out.
+    /// Versions 2 to 9. Other versions need `topic_id`, and refuse this field without it.
     pub name: Cow<'a, str>,
     /// Id of the topic, from `Metadata`.
     ///
-    /// Version 10. Other versions leave it out.
+    /// Version 10. Other versions need `name`, and refuse this field without it.
     pub topic_id: Uuid,
     /// The offsets to commit, by partition.
     ///
@@ -176,8 +178,12 @@ impl<'a> OffsetCommitRequestTopic<'a> {
     /// If a field is set that `version` cannot express.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 8);
-        if version <= 9 { w.string_as(form, &self.name)?; }
-        if version >= 10 { w.uuid(self.topic_id); }
+        if version <= 9 { w.string_as(form, &self.name)?; } else if !self.name.is_empty() && self.topic_id == Uuid::ZERO {
+            return Err(needs_other("OffsetCommitRequestTopic::name", version, "topic_id"));
+        }
+        if version >= 10 { w.uuid(self.topic_id); } else if self.topic_id != Uuid::ZERO && self.name.is_empty() {
+            return Err(needs_other("OffsetCommitRequestTopic::topic_id", version, "name"));
+        }
         w.array(form, &self.partitions, version, OffsetCommitRequestPartition::encode)?;
         if form == Form::Compact {
             self.unknown_tags.encode(w);

@@ -274,11 +274,11 @@ impl<'a> OffsetFetchRequestGroup<'a> {
 pub struct OffsetFetchRequestTopics<'a> {
     /// Name of the topic.
     ///
-    /// Versions 8 to 9. Other versions leave it out.
+    /// Versions 8 to 9. Other versions need `topic_id`, and refuse this field without it.
     pub name: Cow<'a, str>,
     /// Id of the topic, from `Metadata`.
     ///
-    /// Version 10. Other versions leave it out.
+    /// Version 10. Other versions need `name`, and refuse this field without it.
     pub topic_id: Uuid,
     /// Indexes of the partitions.
     ///
@@ -320,8 +320,12 @@ impl<'a> OffsetFetchRequestTopics<'a> {
     /// If a field is set that `version` cannot express.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
-        if (8..=9).contains(&version) { w.string_as(form, &self.name)?; }
-        if version >= 10 { w.uuid(self.topic_id); }
+        if (8..=9).contains(&version) { w.string_as(form, &self.name)?; } else if !self.name.is_empty() && self.topic_id == Uuid::ZERO {
+            return Err(needs_other("OffsetFetchRequestTopics::name", version, "topic_id"));
+        }
+        if version >= 10 { w.uuid(self.topic_id); } else if self.topic_id != Uuid::ZERO && self.name.is_empty() {
+            return Err(needs_other("OffsetFetchRequestTopics::topic_id", version, "name"));
+        }
         if version >= 8 { w.array_of(form, &self.partition_indexes, Writer::i32)?; } else if !self.partition_indexes.is_empty() {
             return Err(not_in_version("partitionIndexes", version));
         }

@@ -112,11 +112,11 @@ impl Request for ProduceRequest<'_> {
 pub struct TopicProduceData<'a> {
     /// Name of the topic.
     ///
-    /// Versions 3 to 12. Other versions leave it out.
+    /// Versions 3 to 12. Other versions need `topic_id`, and refuse this field without it.
     pub name: Cow<'a, str>,
     /// Id of the topic, from `Metadata`.
     ///
-    /// Version 13. Other versions leave it out.
+    /// Version 13. Other versions need `name`, and refuse this field without it.
     pub topic_id: Uuid,
     /// The records, by partition.
     ///
@@ -158,8 +158,12 @@ impl<'a> TopicProduceData<'a> {
     /// If a field is set that `version` cannot express.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 9);
-        if version <= 12 { w.string_as(form, &self.name)?; }
-        if version >= 13 { w.uuid(self.topic_id); }
+        if version <= 12 { w.string_as(form, &self.name)?; } else if !self.name.is_empty() && self.topic_id == Uuid::ZERO {
+            return Err(needs_other("TopicProduceData::name", version, "topic_id"));
+        }
+        if version >= 13 { w.uuid(self.topic_id); } else if self.topic_id != Uuid::ZERO && self.name.is_empty() {
+            return Err(needs_other("TopicProduceData::topic_id", version, "name"));
+        }
         w.array(form, &self.partition_data, version, PartitionProduceData::encode)?;
         if form == Form::Compact {
             self.unknown_tags.encode(w);

@@ -40,7 +40,7 @@ pub struct ShareFetchRequest<'a> {
     pub batch_size: i32,
     /// How `max_records` applies: 0 the broker may exceed it to complete a batch, 1 it is a strict limit.
     ///
-    /// Version 2. Other versions leave it out.
+    /// Version 2. Other versions refuse any value but the default.
     pub share_acquire_mode: i8,
     /// Whether any acknowledgement in the request is of the type renew.
     ///
@@ -131,7 +131,9 @@ impl<'a> ShareFetchRequest<'a> {
         w.i32(self.max_bytes);
         w.i32(self.max_records);
         w.i32(self.batch_size);
-        if version >= 2 { w.i8(self.share_acquire_mode); }
+        if version >= 2 { w.i8(self.share_acquire_mode); } else if self.share_acquire_mode != 0 {
+            return Err(not_in_version("shareAcquireMode", version));
+        }
         if version >= 2 { w.bool(self.is_renew_ack); } else if self.is_renew_ack {
             return Err(not_in_version("isRenewAck", version));
         }
@@ -290,6 +292,9 @@ impl<'a> FetchPartition<'a> {
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.i32(self.partition_index);
+        if self.partition_max_bytes != 0 {
+            return Err(not_in_version("partitionMaxBytes", version));
+        }
         w.array(form, &self.acknowledgement_batches, version, AcknowledgementBatch::encode)?;
         if form == Form::Compact {
             self.unknown_tags.encode(w);

@@ -150,11 +150,11 @@ impl Request for TxnOffsetCommitRequest<'_> {
 pub struct TxnOffsetCommitRequestTopic<'a> {
     /// Name of the topic.
     ///
-    /// Versions 0 to 5. Other versions leave it out.
+    /// Versions 0 to 5. Other versions need `topic_id`, and refuse this field without it.
     pub name: Cow<'a, str>,
     /// Id of the topic, from `Metadata`.
     ///
-    /// Version 6. Other versions leave it out.
+    /// Version 6. Other versions need `name`, and refuse this field without it.
     pub topic_id: Uuid,
     /// The offsets to commit, by partition.
     ///
@@ -196,8 +196,12 @@ impl<'a> TxnOffsetCommitRequestTopic<'a> {
     /// If a field is set that `version` cannot express.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 3);
-        if version <= 5 { w.string_as(form, &self.name)?; }
-        if version >= 6 { w.uuid(self.topic_id); }
+        if version <= 5 { w.string_as(form, &self.name)?; } else if !self.name.is_empty() && self.topic_id == Uuid::ZERO {
+            return Err(needs_other("TxnOffsetCommitRequestTopic::name", version, "topic_id"));
+        }
+        if version >= 6 { w.uuid(self.topic_id); } else if self.topic_id != Uuid::ZERO && self.name.is_empty() {
+            return Err(needs_other("TxnOffsetCommitRequestTopic::topic_id", version, "name"));
+        }
         w.array(form, &self.partitions, version, TxnOffsetCommitRequestPartition::encode)?;
         if form == Form::Compact {
             self.unknown_tags.encode(w);

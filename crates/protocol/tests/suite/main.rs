@@ -1,6 +1,7 @@
 //! The codec: recorded messages, JSON and the fuzz corpus.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod absent_fields;
 mod any;
 mod corpus;
 mod golden;

@@ -387,6 +387,7 @@ fn transactions(node: &mut TestNode) -> BTreeSet<(ApiKey, i16)> {
             group_id: "g".into(),
             topics: both(|name| with!(txn_offset_commit_request::TxnOffsetCommitRequestTopic {
                 name: name,
+                topic_id: UNKNOWN_ID,
                 partitions: vec![Default::default()],
             })),
         }) => TxnOffsetCommitResponse, |r| {
