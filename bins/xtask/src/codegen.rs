@@ -56,6 +56,7 @@ mod field_docs;
 mod index;
 mod json;
 pub(crate) mod schemas;
+mod topic_names;
 
 const HEAD: &str =
     "// Written by `cargo xtask codegen` from crates/protocol/schema; do not edit.\n";
@@ -166,7 +167,7 @@ impl Gen<'_> {
             };
             emitln!(
                 self.out,
-                "\nimpl {trait_name} for {name}{} {{\n    const API_KEY: ApiKey = {name}::API_KEY;\n\n    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {{\n        {name}::encode(self, w, version)\n    }}{}{}\n}}",
+                "\nimpl {trait_name} for {name}{} {{\n    const API_KEY: ApiKey = {name}::API_KEY;\n\n    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {{\n        {name}::encode(self, w, version)\n    }}{}{}{}\n}}",
                 if lt { "<'_>" } else { "" },
                 if item
                     .fields
@@ -178,6 +179,7 @@ impl Gen<'_> {
                     ""
                 },
                 error_codes::visitor(self.message, item),
+                topic_names::visitor(self.message, item),
             );
         }
     }

@@ -18,6 +18,7 @@
 //!
 //! These attributes are Kafka's. Two more mark an ignorable field of a request that cannot be left out without a change of
 //! the request's meaning: `needed`, and `needed-without F` if the field `F` of the same struct can take its place.
+//! Ottla also adds `entity resourceName`, for a name whose struct says in a field `resourceType…` whether it is a topic's.
 
 /// A range of versions, both ends included.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -124,6 +125,8 @@ pub struct Field {
     pub if_absent: IfAbsent,
     /// Versions in which the field has the compact form, if they are not those of the message.
     pub flexible: Option<Versions>,
+    /// The kind of thing that the field identifies, such as `topicName`.
+    pub entity: Option<String>,
 }
 
 /// A struct of a message.
@@ -312,6 +315,7 @@ fn field(line: &str) -> Option<Field> {
         ignorable: false,
         if_absent: IfAbsent::Refused,
         flexible: None,
+        entity: None,
     };
     while let Some(word) = words.next() {
         match word {
@@ -330,7 +334,7 @@ fn field(line: &str) -> Option<Field> {
             }
             "key" => {}
             "flexible" => field.flexible = Some(Versions::parse(words.next()?)?),
-            "entity" => drop(words.next()?),
+            "entity" => field.entity = Some(words.next()?.to_owned()),
             _ => return None,
         }
     }

@@ -83,6 +83,71 @@ fn the_documentation_of_a_field_has_its_versions_and_its_default() {
 }
 
 #[test]
+fn each_field_that_looks_like_a_topic_name_is_marked() {
+    let mut unmarked = Vec::new();
+    for file in fs::read_dir(root().join("crates/protocol/schema/api")).unwrap() {
+        let message = schema::parse(&fs::read_to_string(file.unwrap().path()).unwrap()).unwrap();
+        if matches!(message.kind.as_str(), "request" | "response") {
+            unmarked.extend(unmarked_topic_names(&message));
+        }
+    }
+    assert!(
+        unmarked.is_empty(),
+        "these need `entity topicName` or `entity resourceName`: {unmarked:?}"
+    );
+}
+
+#[test]
+fn an_unmarked_topic_name_is_found() {
+    let text = "request ARequest 0 versions 0 flexible none
+sinkTopic: string 0+ // where it writes
+resourceName: string 0+ // the resource
+topics: []Entry 0+ // the entries
+  name: string 0+ // the entry
+  origin: []string 0+ // names of the topics that it reads
+  owner: string 0+ // the user
+  topic: string 0+ entity topicName // the topic";
+    assert_eq!(
+        unmarked_topic_names(&schema::parse(text).unwrap()),
+        [
+            "ARequest.sinkTopic",
+            "ARequest.resourceName",
+            "Entry.name",
+            "Entry.origin"
+        ]
+    );
+}
+
+/// The text fields that the visitor of topic names skips, although their name, struct or description suggests a topic.
+fn unmarked_topic_names(message: &Message) -> Vec<String> {
+    let mut found = Vec::new();
+    for item in &message.structs {
+        let mut all_fields = message.structs.iter().flat_map(|it| &it.fields);
+        let is_listed_as_topic = all_fields.any(|it| {
+            schema::struct_name(&it.kind) == Some(&item.name)
+                && it.name.to_lowercase().ends_with("topics")
+        });
+        let is_topic =
+            is_listed_as_topic || (item.name.contains("Topic") && !item.name.contains("Config"));
+        for field in &item.fields {
+            let name = field.name.to_lowercase();
+            let is_suspect = name.contains("topic")
+                || name.starts_with("resourcename")
+                || (name == "name" && is_topic)
+                || ["name of the topic", "names of the topics"]
+                    .iter()
+                    .any(|it| field.doc.starts_with(it));
+            let is_text = type_name(&field.kind).ends_with("string") && !name.ends_with("regex");
+            let is_marked = matches!(field.entity.as_deref(), Some("topicName" | "resourceName"));
+            if is_suspect && is_text && !is_marked {
+                found.push(format!("{}.{}", item.name, field.name));
+            }
+        }
+    }
+    found
+}
+
+#[test]
 #[ignore = "needs Apache Kafka's schemas, which `interop/reference.py schemas` downloads"]
 fn schemas_agree_with_the_reference_field_by_field() {
     let families = fs::read_dir(root().join("target/kafka-schemas/4.4"));
@@ -172,6 +237,9 @@ fn compare_field(message: &Message, field: &Field, expected: &Value) {
         "{at}"
     );
     assert_eq!(is_set(&expected["ignorable"]), field.ignorable, "{at}");
+    if expected["entityType"] == "topicName" {
+        assert_eq!(field.entity.as_deref(), Some("topicName"), "{at}");
+    }
     assert_eq!(
         expected["tag"].as_u64(),
         field.tag.map(|(tag, _)| tag.into()),

@@ -2,13 +2,16 @@
 //!
 //! The functions that cover all APIs are `#[inline]`, so that only the programs that call them compile them.
 
-use std::ops::RangeInclusive;
+use std::{borrow::Cow, ops::RangeInclusive};
 
 use bytes::Bytes;
 use ottla_types::ErrorCode;
 use ottla_wire::{DecodeError, DecodeErrorKind, EncodeError, Frame, Reader, Writer};
 
-use crate::{ApiKey, generated::each_api, messages::*, parse_request, parse_response};
+use crate::{
+    ApiKey, Request as _, Response as _, generated::each_api, messages::*, parse_request,
+    parse_response,
+};
 
 macro_rules! message_enum {
     ($(#[$doc:meta])* $name:ident { $($key:literal $variant:ident $($path:ident)::+,)* }) => {
@@ -39,6 +42,21 @@ macro_rules! message_enum {
             pub fn into_owned(self) -> $name<'static> {
                 match self {
                     $(Self::$variant(it) => $name::$variant(it.into_owned()),)*
+                }
+            }
+
+            /// Calls `visit` with each [topic name](crate#topic-names) in the message. It may replace the name.
+            pub fn for_each_topic_name(&mut self, mut visit: impl FnMut(&mut Cow<'_, str>)) {
+                self.retain_topics(|name| {
+                    visit(name);
+                    true
+                });
+            }
+
+            /// Like [`for_each_topic_name`](Self::for_each_topic_name), but also removes the topics for which `keep` returns false.
+            pub fn retain_topics(&mut self, keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+                match self {
+                    $(Self::$variant(it) => it.retain_topics(keep),)*
                 }
             }
 

@@ -1,5 +1,7 @@
 //! Requests and responses with their headers, as they are sent over a connection.
 
+use std::borrow::Cow;
+
 use ottla_types::ErrorCode;
 use ottla_wire::{DecodeError, EncodeError, Frame, Reader, Writer};
 
@@ -18,6 +20,20 @@ pub trait Request {
     /// # Errors
     /// If a field is set that `version` cannot express, or the message has no such version.
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError>;
+
+    /// Calls `visit` with each [topic name](crate#topic-names) in the request. It may replace the name.
+    fn for_each_topic_name(&mut self, mut visit: impl FnMut(&mut Cow<'_, str>)) {
+        self.retain_topics(|name| {
+            visit(name);
+            true
+        });
+    }
+
+    /// Like [`for_each_topic_name`](Self::for_each_topic_name), but also removes the topics for which `keep` returns false.
+    fn retain_topics(&mut self, keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        // The generated code replaces this method in each message that has topic names.
+        drop(keep);
+    }
 }
 
 /// A message that is sent as a response, for [`encode_response`].
@@ -38,6 +54,20 @@ pub trait Response {
     /// Calls `visit` with each error code that the response has at `version`, including
     /// `ErrorCode::NONE`: that of the whole request, and those of its parts.
     fn for_each_error_code(&self, _version: i16, _visit: &mut impl FnMut(ErrorCode)) {}
+
+    /// Calls `visit` with each [topic name](crate#topic-names) in the response. It may replace the name.
+    fn for_each_topic_name(&mut self, mut visit: impl FnMut(&mut Cow<'_, str>)) {
+        self.retain_topics(|name| {
+            visit(name);
+            true
+        });
+    }
+
+    /// Like [`for_each_topic_name`](Self::for_each_topic_name), but also removes the topics for which `keep` returns false.
+    fn retain_topics(&mut self, keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        // The generated code replaces this method in each message that has topic names.
+        drop(keep);
+    }
 }
 
 /// Encodes a request at `version`, with its header and the length prefix that precedes every

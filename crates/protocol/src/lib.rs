@@ -184,6 +184,34 @@
 //! assert!(encode_request(12, &header, &request).is_ok());
 //! ```
 //!
+//! # Topic names
+//!
+//! `for_each_topic_name` visits and may replace the topic names of any request or response. `retain_topics` can also remove
+//! a topic: the innermost list entry or nullable struct that holds its name. Both are methods of [`AnyRequest`] and
+//! [`AnyResponse`], and of the traits [`Request`] and [`Response`].
+//!
+//! ```
+//! use ottla_protocol::{Request, messages::DeleteTopicsRequest};
+//!
+//! let topic_names = vec!["orders".into(), "payroll".into()];
+//! let mut request = DeleteTopicsRequest { topic_names, ..Default::default() };
+//! request.retain_topics(|name| name != "payroll");
+//! request.for_each_topic_name(|name| name.to_mut().insert_str(0, "test."));
+//! assert_eq!(request.topic_names, ["test.orders"]);
+//! ```
+//!
+//! They reach every field that holds a topic's name, and the names of config and ACL resources whose type is topic. The name
+//! of a prefixed ACL is only the beginning of topic names. They do not reach:
+//!
+//! - null and empty names, and topics that a message identifies only by id;
+//! - the ACL wildcard `*`, and ACL filters for any resource type;
+//! - regular expressions, such as `subscribed_topic_regex`;
+//! - names within bytes or text: the subscriptions and assignments of classic groups, the request in an `Envelope`, records,
+//!   unknown tags, config values and error messages.
+//!
+//! Removing the topic of `next_cursor` in a DescribeTopicPartitions response removes the cursor, so the client stops at that
+//! page. The filter of a DescribeAcls request can be renamed, but not removed.
+//!
 //! # Stored records
 //!
 //! [`metadata`], [`group`], [`transaction`] and [`share`] decode the records of Kafka's internal
@@ -224,6 +252,7 @@ mod persisted;
 mod prelude;
 mod records;
 mod splitter;
+mod topic_names;
 
 /// Every message and stored record: a struct for each, and a module for the structs within it.
 pub mod messages {

@@ -8,7 +8,7 @@ pub(crate) use ottla_wire::{
     UnknownTags, Writer,
 };
 
-pub(crate) use crate::{ApiKey, Records, Request, Response};
+pub(crate) use crate::{ApiKey, Records, Request, Response, topic_names};
 
 #[cold]
 pub(crate) const fn not_in_version(what: &'static str, version: i16) -> EncodeError {

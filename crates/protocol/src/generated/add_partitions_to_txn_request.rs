@@ -123,6 +123,11 @@ impl Request for AddPartitionsToTxnRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         AddPartitionsToTxnRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.transactions, |it| topic_names::list(&mut it.topics, |it| topic_names::name(&mut it.name, &mut keep)));
+        topic_names::list(&mut self.v3_and_below_topics, |it| topic_names::name(&mut it.name, &mut keep));
+    }
 }
 
 /// A struct within [`AddPartitionsToTxnRequest`].

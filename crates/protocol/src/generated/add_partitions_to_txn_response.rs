@@ -135,6 +135,11 @@ impl Response for AddPartitionsToTxnResponse<'_> {
             }
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.results_by_transaction, |it| topic_names::list(&mut it.topic_results, |it| topic_names::name(&mut it.name, &mut keep)));
+        topic_names::list(&mut self.results_by_topic_v3_and_below, |it| topic_names::name(&mut it.name, &mut keep));
+    }
 }
 
 /// A struct within [`AddPartitionsToTxnResponse`].

@@ -81,6 +81,10 @@ impl Request for AlterReplicaLogDirsRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         AlterReplicaLogDirsRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.dirs, |it| topic_names::list(&mut it.topics, |it| topic_names::name(&mut it.name, &mut keep)));
+    }
 }
 
 /// A struct within [`AlterReplicaLogDirsRequest`].

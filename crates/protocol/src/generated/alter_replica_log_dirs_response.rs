@@ -101,6 +101,10 @@ impl Response for AlterReplicaLogDirsResponse<'_> {
             }
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.results, |it| topic_names::name(&mut it.topic_name, &mut keep));
+    }
 }
 
 /// A struct within [`AlterReplicaLogDirsResponse`].

@@ -118,6 +118,10 @@ impl Response for AlterShareGroupOffsetsResponse<'_> {
             }
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.responses, |it| topic_names::name(&mut it.topic_name, &mut keep));
+    }
 }
 
 /// A struct within [`AlterShareGroupOffsetsResponse`].

@@ -105,6 +105,10 @@ impl Request for BeginQuorumEpochRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         BeginQuorumEpochRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topics, |it| topic_names::name(&mut it.topic_name, &mut keep));
+    }
 }
 
 /// A struct within [`BeginQuorumEpochRequest`].

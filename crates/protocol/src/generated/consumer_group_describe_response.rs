@@ -99,6 +99,10 @@ impl Response for ConsumerGroupDescribeResponse<'_> {
             visit(part.error_code);
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.groups, |it| topic_names::list(&mut it.members, |it| topic_names::list(&mut it.subscribed_topic_names, |it| topic_names::name(it, &mut keep)) && topic_names::list(&mut it.assignment.topic_partitions, |it| topic_names::name(&mut it.topic_name, &mut keep)) && topic_names::list(&mut it.target_assignment.topic_partitions, |it| topic_names::name(&mut it.topic_name, &mut keep))));
+    }
 }
 
 /// A struct within [`ConsumerGroupDescribeResponse`].

@@ -81,6 +81,10 @@ impl Request for CreateAclsRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         CreateAclsRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.creations, |it| topic_names::resource(it.resource_type, Some(&mut it.resource_name), &mut keep));
+    }
 }
 
 /// A struct within [`CreateAclsRequest`].

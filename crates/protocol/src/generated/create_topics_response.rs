@@ -99,6 +99,10 @@ impl Response for CreateTopicsResponse<'_> {
             visit(part.error_code);
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topics, |it| topic_names::name(&mut it.name, &mut keep));
+    }
 }
 
 /// A struct within [`CreateTopicsResponse`].

@@ -81,6 +81,10 @@ impl Request for DeleteAclsRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         DeleteAclsRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.filters, |it| topic_names::resource(it.resource_type_filter, it.resource_name_filter.as_mut(), &mut keep));
+    }
 }
 
 /// A struct within [`DeleteAclsRequest`].

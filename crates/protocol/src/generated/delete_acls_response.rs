@@ -102,6 +102,10 @@ impl Response for DeleteAclsResponse<'_> {
             }
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.filter_results, |it| topic_names::list(&mut it.matching_acls, |it| topic_names::resource(it.resource_type, Some(&mut it.resource_name), &mut keep)));
+    }
 }
 
 /// A struct within [`DeleteAclsResponse`].

@@ -101,6 +101,11 @@ impl Request for DeleteTopicsRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         DeleteTopicsRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topics, |it| topic_names::nullable(&mut it.name, |it| topic_names::name(it, &mut keep)));
+        topic_names::list(&mut self.topic_names, |it| topic_names::name(it, &mut keep));
+    }
 }
 
 /// A struct within [`DeleteTopicsRequest`].

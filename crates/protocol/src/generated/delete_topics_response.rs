@@ -99,6 +99,10 @@ impl Response for DeleteTopicsResponse<'_> {
             visit(part.error_code);
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.responses, |it| topic_names::nullable(&mut it.name, |it| topic_names::name(it, &mut keep)));
+    }
 }
 
 /// A struct within [`DeleteTopicsResponse`].

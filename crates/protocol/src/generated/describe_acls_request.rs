@@ -129,4 +129,8 @@ impl Request for DescribeAclsRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         DescribeAclsRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::resource(self.resource_type_filter, self.resource_name_filter.as_mut(), &mut keep);
+    }
 }

@@ -81,6 +81,10 @@ impl Request for DescribeLogDirsRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         DescribeLogDirsRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::nullable(&mut self.topics, |it| topic_names::list(it, |it| topic_names::name(&mut it.topic, &mut keep)));
+    }
 }
 
 /// A struct within [`DescribeLogDirsRequest`].

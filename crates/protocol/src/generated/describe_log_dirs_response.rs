@@ -110,6 +110,10 @@ impl Response for DescribeLogDirsResponse<'_> {
             visit(part.error_code);
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.results, |it| topic_names::list(&mut it.topics, |it| topic_names::name(&mut it.name, &mut keep)));
+    }
 }
 
 /// A struct within [`DescribeLogDirsResponse`].

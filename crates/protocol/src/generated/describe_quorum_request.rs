@@ -81,6 +81,10 @@ impl Request for DescribeQuorumRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         DescribeQuorumRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topics, |it| topic_names::name(&mut it.topic_name, &mut keep));
+    }
 }
 
 /// A struct within [`DescribeQuorumRequest`].

@@ -104,6 +104,10 @@ impl Response for DescribeShareGroupOffsetsResponse<'_> {
             visit(part.error_code);
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.groups, |it| topic_names::list(&mut it.topics, |it| topic_names::name(&mut it.topic_name, &mut keep)));
+    }
 }
 
 /// A struct within [`DescribeShareGroupOffsetsResponse`].

@@ -97,6 +97,11 @@ impl Request for DescribeTopicPartitionsRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         DescribeTopicPartitionsRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topics, |it| topic_names::name(&mut it.name, &mut keep));
+        topic_names::part(&mut self.cursor, |it| topic_names::name(&mut it.topic_name, &mut keep));
+    }
 }
 
 /// A struct within [`DescribeTopicPartitionsRequest`].

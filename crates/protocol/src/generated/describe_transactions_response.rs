@@ -99,6 +99,10 @@ impl Response for DescribeTransactionsResponse<'_> {
             visit(part.error_code);
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.transaction_states, |it| topic_names::list(&mut it.topics, |it| topic_names::name(&mut it.topic, &mut keep)));
+    }
 }
 
 /// A struct within [`DescribeTransactionsResponse`].

@@ -99,6 +99,10 @@ impl Request for ElectLeadersRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         ElectLeadersRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::nullable(&mut self.topic_partitions, |it| topic_names::list(it, |it| topic_names::name(&mut it.topic, &mut keep)));
+    }
 }
 
 /// A struct within [`ElectLeadersRequest`].

@@ -114,6 +114,10 @@ impl Response for ElectLeadersResponse<'_> {
             }
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.replica_election_results, |it| topic_names::name(&mut it.topic, &mut keep));
+    }
 }
 
 /// A struct within [`ElectLeadersResponse`].

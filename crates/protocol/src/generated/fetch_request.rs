@@ -204,6 +204,11 @@ impl Request for FetchRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         FetchRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topics, |it| topic_names::name(&mut it.topic, &mut keep));
+        topic_names::list(&mut self.forgotten_topics_data, |it| topic_names::name(&mut it.topic, &mut keep));
+    }
 }
 
 /// A struct within [`FetchRequest`].

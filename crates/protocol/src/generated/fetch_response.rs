@@ -152,6 +152,10 @@ impl Response for FetchResponse<'_> {
             }
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.responses, |it| topic_names::name(&mut it.topic, &mut keep));
+    }
 }
 
 /// A struct within [`FetchResponse`].

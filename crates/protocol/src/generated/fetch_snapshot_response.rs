@@ -140,6 +140,10 @@ impl Response for FetchSnapshotResponse<'_> {
             }
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topics, |it| topic_names::name(&mut it.name, &mut keep));
+    }
 }
 
 /// A struct within [`FetchSnapshotResponse`].

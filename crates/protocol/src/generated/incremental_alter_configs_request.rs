@@ -89,6 +89,10 @@ impl Request for IncrementalAlterConfigsRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         IncrementalAlterConfigsRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.resources, |it| topic_names::resource(it.resource_type, Some(&mut it.resource_name), &mut keep));
+    }
 }
 
 /// A struct within [`IncrementalAlterConfigsRequest`].

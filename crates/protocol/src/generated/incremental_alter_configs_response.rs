@@ -99,6 +99,10 @@ impl Response for IncrementalAlterConfigsResponse<'_> {
             visit(part.error_code);
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.responses, |it| topic_names::resource(it.resource_type, Some(&mut it.resource_name), &mut keep));
+    }
 }
 
 /// A struct within [`IncrementalAlterConfigsResponse`].

@@ -105,6 +105,10 @@ impl Response for ListConfigResourcesResponse<'_> {
     fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
         visit(self.error_code);
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.config_resources, |it| topic_names::resource(it.resource_type, Some(&mut it.resource_name), &mut keep));
+    }
 }
 
 /// A struct within [`ListConfigResourcesResponse`].

@@ -107,6 +107,10 @@ impl Request for ListOffsetsRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         ListOffsetsRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topics, |it| topic_names::name(&mut it.name, &mut keep));
+    }
 }
 
 /// A struct within [`ListOffsetsRequest`].

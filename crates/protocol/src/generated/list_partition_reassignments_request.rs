@@ -89,6 +89,10 @@ impl Request for ListPartitionReassignmentsRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         ListPartitionReassignmentsRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::nullable(&mut self.topics, |it| topic_names::list(it, |it| topic_names::name(&mut it.name, &mut keep)));
+    }
 }
 
 /// A struct within [`ListPartitionReassignmentsRequest`].

@@ -113,6 +113,10 @@ impl Response for ListPartitionReassignmentsResponse<'_> {
     fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
         visit(self.error_code);
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topics, |it| topic_names::name(&mut it.name, &mut keep));
+    }
 }
 
 /// A struct within [`ListPartitionReassignmentsResponse`].

@@ -111,6 +111,10 @@ impl Request for MetadataRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         MetadataRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::nullable(&mut self.topics, |it| topic_names::list(it, |it| topic_names::nullable(&mut it.name, |it| topic_names::name(it, &mut keep))));
+    }
 }
 
 /// A struct within [`MetadataRequest`].

@@ -147,6 +147,10 @@ impl Response for MetadataResponse<'_> {
             visit(self.error_code);
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topics, |it| topic_names::nullable(&mut it.name, |it| topic_names::name(it, &mut keep)));
+    }
 }
 
 /// A struct within [`MetadataResponse`].

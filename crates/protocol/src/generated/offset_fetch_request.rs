@@ -113,6 +113,11 @@ impl Request for OffsetFetchRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         OffsetFetchRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::nullable(&mut self.topics, |it| topic_names::list(it, |it| topic_names::name(&mut it.name, &mut keep)));
+        topic_names::list(&mut self.groups, |it| topic_names::nullable(&mut it.topics, |it| topic_names::list(it, |it| topic_names::name(&mut it.name, &mut keep))));
+    }
 }
 
 /// A struct within [`OffsetFetchRequest`].

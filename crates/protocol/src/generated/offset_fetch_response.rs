@@ -136,6 +136,11 @@ impl Response for OffsetFetchResponse<'_> {
             }
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topics, |it| topic_names::name(&mut it.name, &mut keep));
+        topic_names::list(&mut self.groups, |it| topic_names::list(&mut it.topics, |it| topic_names::name(&mut it.name, &mut keep)));
+    }
 }
 
 /// A struct within [`OffsetFetchResponse`].

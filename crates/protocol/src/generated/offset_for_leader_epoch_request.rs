@@ -89,6 +89,10 @@ impl Request for OffsetForLeaderEpochRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         OffsetForLeaderEpochRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topics, |it| topic_names::name(&mut it.topic, &mut keep));
+    }
 }
 
 /// A struct within [`OffsetForLeaderEpochRequest`].

@@ -101,6 +101,10 @@ impl Response for OffsetForLeaderEpochResponse<'_> {
             }
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topics, |it| topic_names::name(&mut it.topic, &mut keep));
+    }
 }
 
 /// A struct within [`OffsetForLeaderEpochResponse`].

@@ -105,6 +105,10 @@ impl Request for ProduceRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         ProduceRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topic_data, |it| topic_names::name(&mut it.name, &mut keep));
+    }
 }
 
 /// A struct within [`ProduceRequest`].

@@ -131,6 +131,10 @@ impl Response for ProduceResponse<'_> {
             }
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.responses, |it| topic_names::name(&mut it.name, &mut keep));
+    }
 }
 
 /// A struct within [`ProduceResponse`].

@@ -113,4 +113,8 @@ impl Request for ShareGroupHeartbeatRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         ShareGroupHeartbeatRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::nullable(&mut self.subscribed_topic_names, |it| topic_names::list(it, |it| topic_names::name(it, &mut keep)));
+    }
 }

@@ -99,6 +99,10 @@ impl Response for StreamsGroupDescribeResponse<'_> {
             visit(part.error_code);
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.groups, |it| topic_names::part(&mut it.topology, |it| topic_names::nullable(&mut it.subtopologies, |it| topic_names::list(it, |it| topic_names::list(&mut it.source_topics, |it| topic_names::name(it, &mut keep)) && topic_names::list(&mut it.repartition_sink_topics, |it| topic_names::name(it, &mut keep)) && topic_names::list(&mut it.state_changelog_topics, |it| topic_names::name(&mut it.name, &mut keep)) && topic_names::list(&mut it.repartition_source_topics, |it| topic_names::name(&mut it.name, &mut keep))))) && topic_names::part(&mut it.topology_description, |it| topic_names::list(&mut it.subtopologies, |it| topic_names::list(&mut it.nodes, |it| topic_names::list(&mut it.source_topics, |it| topic_names::name(it, &mut keep)) && topic_names::nullable(&mut it.sink_topic, |it| topic_names::name(it, &mut keep)))) && topic_names::list(&mut it.global_stores, |it| topic_names::list(&mut it.source.source_topics, |it| topic_names::name(it, &mut keep)) && topic_names::nullable(&mut it.source.sink_topic, |it| topic_names::name(it, &mut keep)) && topic_names::list(&mut it.processor.source_topics, |it| topic_names::name(it, &mut keep)) && topic_names::nullable(&mut it.processor.sink_topic, |it| topic_names::name(it, &mut keep)))));
+    }
 }
 
 /// A struct within [`StreamsGroupDescribeResponse`].

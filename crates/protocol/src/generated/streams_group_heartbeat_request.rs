@@ -209,6 +209,10 @@ impl Request for StreamsGroupHeartbeatRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         StreamsGroupHeartbeatRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::part(&mut self.topology, |it| topic_names::list(&mut it.subtopologies, |it| topic_names::list(&mut it.source_topics, |it| topic_names::name(it, &mut keep)) && topic_names::list(&mut it.state_changelog_topics, |it| topic_names::name(&mut it.name, &mut keep)) && topic_names::list(&mut it.repartition_sink_topics, |it| topic_names::name(it, &mut keep)) && topic_names::list(&mut it.repartition_source_topics, |it| topic_names::name(&mut it.name, &mut keep))));
+    }
 }
 
 /// A struct within [`StreamsGroupHeartbeatRequest`].

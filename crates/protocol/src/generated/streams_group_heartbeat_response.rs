@@ -213,6 +213,10 @@ impl Response for StreamsGroupHeartbeatResponse<'_> {
     fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
         visit(self.error_code);
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::nullable(&mut self.partitions_by_user_endpoint, |it| topic_names::list(it, |it| topic_names::list(&mut it.active_partitions, |it| topic_names::name(&mut it.topic, &mut keep)) && topic_names::list(&mut it.standby_partitions, |it| topic_names::name(&mut it.topic, &mut keep))));
+    }
 }
 
 /// A struct within [`StreamsGroupHeartbeatResponse`].

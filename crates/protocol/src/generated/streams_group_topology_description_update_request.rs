@@ -105,6 +105,11 @@ impl Request for StreamsGroupTopologyDescriptionUpdateRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         StreamsGroupTopologyDescriptionUpdateRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.topology_description.subtopologies, |it| topic_names::list(&mut it.nodes, |it| topic_names::list(&mut it.source_topics, |it| topic_names::name(it, &mut keep)) && topic_names::nullable(&mut it.sink_topic, |it| topic_names::name(it, &mut keep))));
+        topic_names::list(&mut self.topology_description.global_stores, |it| topic_names::list(&mut it.source.source_topics, |it| topic_names::name(it, &mut keep)) && topic_names::nullable(&mut it.source.sink_topic, |it| topic_names::name(it, &mut keep)) && topic_names::list(&mut it.processor.source_topics, |it| topic_names::name(it, &mut keep)) && topic_names::nullable(&mut it.processor.sink_topic, |it| topic_names::name(it, &mut keep)));
+    }
 }
 
 /// A struct within [`StreamsGroupTopologyDescriptionUpdateRequest`].

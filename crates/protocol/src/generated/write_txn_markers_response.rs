@@ -91,6 +91,10 @@ impl Response for WriteTxnMarkersResponse<'_> {
             }
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.markers, |it| topic_names::list(&mut it.topics, |it| topic_names::name(&mut it.name, &mut keep)));
+    }
 }
 
 /// A struct within [`WriteTxnMarkersResponse`].

@@ -10,7 +10,7 @@ use ottla_protocol::{
 
 use crate::golden;
 
-fn request_frame(api: ApiKey, version: i16, body: &[u8]) -> Bytes {
+pub(crate) fn request_frame(api: ApiKey, version: i16, body: &[u8]) -> Bytes {
     let header = RequestHeader {
         request_api_key: api.0,
         request_api_version: version,
@@ -24,7 +24,7 @@ fn request_frame(api: ApiKey, version: i16, body: &[u8]) -> Bytes {
     w.into_vec().into()
 }
 
-fn response_frame(api: ApiKey, version: i16, body: &[u8]) -> Bytes {
+pub(crate) fn response_frame(api: ApiKey, version: i16, body: &[u8]) -> Bytes {
     let tags = vec![0; api.response_header_version(version).try_into().unwrap()];
     [&[0, 0, 0, 7], &*tags, body].concat().into()
 }

@@ -7,5 +7,6 @@ mod corpus;
 mod golden;
 mod json;
 mod leniency;
+mod topic_names;
 #[path = "../../examples/check-messages/vectors.rs"]
 mod vectors;
