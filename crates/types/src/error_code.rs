@@ -13,6 +13,9 @@ use std::fmt;
 /// assert_eq!(code, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
 /// assert!(code.is_retriable());
 /// assert_eq!(ErrorCode(12_345).name(), "UNKNOWN_ERROR_CODE");
+///
+/// let error: Box<dyn std::error::Error> = code.into();
+/// assert_eq!(error.to_string(), "UNKNOWN_TOPIC_OR_PARTITION");
 /// ```
 ///
 /// Spec: the error table of the Kafka protocol guide, Apache Kafka 4.3.
@@ -112,6 +115,9 @@ impl fmt::Display for ErrorCode {
         f.write_str(self.name())
     }
 }
+
+/// A code can be returned with `?` as a `Box<dyn Error>`. Check [`is_none`](ErrorCode::is_none) first.
+impl std::error::Error for ErrorCode {}
 
 impl fmt::Debug for ErrorCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
