@@ -16,15 +16,14 @@ use std::{
     collections::BTreeMap,
     env,
     error::Error,
-    io::Read as _,
     net::{IpAddr, Shutdown, SocketAddr, TcpListener, TcpStream},
     sync::{Arc, Mutex, mpsc},
     thread,
 };
 
 use ottla_protocol::{
-    AnyRequest, AnyResponse, ApiKey, Bytes, DecodeErrorKind, Frame, FrameSplitter, Writer,
-    messages::ApiVersionsResponse, parse_request,
+    AnyRequest, AnyResponse, ApiKey, Bytes, DecodeErrorKind, Frame, Writer, parse_request,
+    read_frame,
 };
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
@@ -133,40 +132,19 @@ impl Proxy {
 
     /// Replaces all addresses that a client may connect to, and limits the versions that it may use.
     fn rewrite(&self, own_ip: IpAddr, response: &mut AnyResponse<'_>) -> Result<()> {
-        // Each API has its own type for a node.
-        macro_rules! redirect_all {
-            ($nodes:expr) => {
-                for node in &mut $nodes {
-                    self.redirect(own_ip, &mut node.host, &mut node.port)?;
-                }
-            };
-        }
-        match response {
-            AnyResponse::ApiVersions(it) => hide_unknown_versions(it),
-            AnyResponse::Metadata(it) => redirect_all!(it.brokers),
-            AnyResponse::DescribeCluster(it) => redirect_all!(it.brokers),
-            AnyResponse::FindCoordinator(it) => {
-                // Versions before 4 have one address instead of the list.
-                self.redirect(own_ip, &mut it.host, &mut it.port)?;
-                redirect_all!(it.coordinators);
+        response.hide_unknown_versions();
+        let mut result = Ok(());
+        response.for_each_broker_address(|host, port| {
+            if result.is_ok() {
+                result = self.redirect(own_ip, host, port);
             }
-            // These name the new leader when a partition has moved (KIP-951).
-            AnyResponse::Produce(it) => redirect_all!(it.node_endpoints),
-            AnyResponse::Fetch(it) => redirect_all!(it.node_endpoints),
-            AnyResponse::ShareFetch(it) => redirect_all!(it.node_endpoints),
-            AnyResponse::ShareAcknowledge(it) => redirect_all!(it.node_endpoints),
-            _ => {}
-        }
-        Ok(())
+        });
+        result
     }
 
     /// Replaces the address of a broker with a port of the proxy, which is opened on first use.
     fn redirect(&self, own_ip: IpAddr, host: &mut Cow<'_, str>, port: &mut i32) -> Result<()> {
-        // A response with an error has no address.
-        let Ok(broker_port @ 1..) = u16::try_from(*port) else {
-            return Ok(());
-        };
-        let broker = (host.to_string(), broker_port);
+        let broker = (host.to_string(), u16::try_from(*port)?);
         let mut ports = self.ports.lock().map_err(|_| "a thread has panicked")?;
         if !ports.contains_key(&broker) {
             let listener = TcpListener::bind((self.ip, 0))?;
@@ -179,17 +157,6 @@ impl Proxy {
         (*host, *port) = (own_ip.to_string().into(), ports[&broker].into());
         Ok(())
     }
-}
-
-/// Keeps the lowest versions as they are: librdkafka compresses only if a broker lists version 0 of Produce.
-fn hide_unknown_versions(response: &mut ApiVersionsResponse<'_>) {
-    response.api_keys.retain_mut(|api| {
-        let Some(known) = AnyRequest::versions(ApiKey(api.api_key)) else {
-            return false;
-        };
-        api.max_version = api.max_version.min(*known.end());
-        api.min_version <= api.max_version && known.contains(&api.max_version)
-    });
 }
 
 fn forward_requests(
@@ -236,31 +203,21 @@ fn with_impossible_version(request: &Bytes) -> Frame {
 }
 
 /// Calls `each` with every message of the stream, without its length prefix.
-fn for_each_frame(
-    mut stream: &TcpStream,
-    mut each: impl FnMut(&Bytes) -> Result<()>,
-) -> Result<()> {
-    let mut splitter = FrameSplitter::new(MAX_FRAME_BYTES);
-    let mut buffer = vec![0; 64 << 10];
-    loop {
-        match stream.read(&mut buffer)? {
-            0 => return Ok(()),
-            count => splitter.push(&buffer[..count]),
-        }
-        while let Some(frame) = splitter.next_frame()? {
-            each(&frame)?;
-        }
+fn for_each_frame(stream: &TcpStream, mut each: impl FnMut(&Bytes) -> Result<()>) -> Result<()> {
+    while let Some(frame) = read_frame(stream, MAX_FRAME_BYTES)? {
+        each(&frame)?;
     }
+    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write as _;
+    use std::io::{Read as _, Write as _};
 
     use ottla_protocol::{
         ErrorCode, encode_request, encode_response,
         messages::{
-            MetadataRequest, MetadataResponse, ProduceRequest, RequestHeader,
+            ApiVersionsResponse, MetadataRequest, MetadataResponse, ProduceRequest, RequestHeader,
             api_versions_response::ApiVersion, metadata_response::MetadataResponseBroker,
         },
         parse_response,

@@ -98,7 +98,7 @@ macro_rules! message_enums {
 
         impl AnyRequest<'_> {
             /// The versions of an API that this type and [`AnyResponse`] have; `None` if they lack the API. A proxy
-            /// removes higher versions and other APIs from ApiVersions responses.
+            /// limits its clients to them with [`AnyResponse::hide_unknown_versions`].
             #[inline]
             #[must_use]
             pub fn versions(api: ApiKey) -> Option<RangeInclusive<i16>> {

@@ -3,14 +3,15 @@
 //!
 //! | To | Use |
 //! |---|---|
-//! | split the bytes of a connection into messages | [`FrameSplitter`] |
+//! | split the bytes of a connection into messages | [`read_frame`], or [`FrameSplitter`] without blocking |
 //! | decode, change and encode any message, as a proxy does | [`AnyRequest`], [`AnyResponse`] |
 //! | call one API, as a client does | [`encode_request`], [`parse_response`], [`messages`] |
 //! | answer one API, as a broker does | [`parse_request`], [`encode_response`] |
 //! | send an encoded message | [`Frame::write_to`] |
+//! | rename or hide topics | [`AnyRequest::for_each_topic_name`], [`AnyResponse::retain_topics`] |
 //!
-//! A proxy changes a request and passes it on, without a copy of its record batches. The example `logging_proxy` is a
-//! complete one, which also rewrites the addresses of brokers.
+//! A proxy changes a request and passes it on, without a copy of its record batches. The examples `prefixing_proxy`
+//! and `logging_proxy` are complete ones, which also rewrite the addresses of brokers.
 //!
 //! ```
 //! use std::{error::Error, net::TcpStream};
@@ -29,10 +30,10 @@
 //! A client asks a broker for its topics:
 //!
 //! ```no_run
-//! use std::{error::Error, io::Read, net::TcpStream};
+//! use std::{error::Error, net::TcpStream};
 //!
 //! use ottla_protocol::{
-//!     ApiKey, Request, encode_request, parse_response,
+//!     ApiKey, Bytes, Request, encode_request, parse_response, read_frame,
 //!     messages::{MetadataRequest, MetadataResponse, RequestHeader},
 //! };
 //!
@@ -41,18 +42,14 @@
 //!     broker: &mut TcpStream,
 //!     version: i16,
 //!     request: &impl Request,
-//! ) -> Result<Vec<u8>, Box<dyn Error>> {
+//! ) -> Result<Bytes, Box<dyn Error>> {
 //!     let header = RequestHeader {
 //!         correlation_id: 1,
 //!         client_id: Some("example".into()),
 //!         ..RequestHeader::default()
 //!     };
 //!     encode_request(version, &header, request)?.write_to(&*broker)?;
-//!     let mut length = [0; 4];
-//!     broker.read_exact(&mut length)?;
-//!     let mut frame = vec![0; usize::try_from(i32::from_be_bytes(length))?];
-//!     broker.read_exact(&mut frame)?;
-//!     Ok(frame)
+//!     Ok(read_frame(broker, 100 << 20)?.ok_or("the broker has closed the connection")?)
 //! }
 //!
 //! let mut broker = TcpStream::connect("localhost:9092")?;
@@ -224,7 +221,7 @@
 //! - P2: a value that can be encoded at a version is decoded to the same value at that version,
 //!   also the tagged fields that this crate does not know.
 //!
-//! This crate opens no connections, and does not know what a message does.
+//! This crate opens no connections, and does not know what a message does. Only Ottla itself needs the module [`broker`].
 //! The code of the messages is generated from `schema/` by `cargo xtask codegen`.
 //!
 //! Spec: the message definitions of Apache Kafka 4.4; KIP-482 (flexible versions).
@@ -250,6 +247,7 @@ pub mod hash;
 pub mod json;
 mod persisted;
 mod prelude;
+mod proxying;
 mod records;
 mod splitter;
 mod topic_names;
@@ -273,7 +271,7 @@ pub use ottla_wire::{
 };
 pub use persisted::{RecordError, group, metadata, share, transaction};
 pub use records::Records;
-pub use splitter::{FrameError, FrameSplitter};
+pub use splitter::{FrameError, FrameSplitter, read_frame};
 
 /// Runs the program in the README as a doctest.
 #[cfg(doctest)]

@@ -4,7 +4,10 @@
 //! - S2: a length prefix alone allocates no memory; a frame takes memory as its bytes arrive.
 //! - S3: after an error there are no more frames, because the beginning of the next one is unknown.
 
+use std::io::{self, Read};
+
 use bytes::{Buf as _, Bytes, BytesMut};
+use ottla_types::Saturate as _;
 
 /// Why the bytes of a connection cannot be divided into frames any further. Close the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -107,12 +110,7 @@ impl FrameSplitter {
         let Ok(length) = self.buffer.try_get_i32() else {
             return Ok(None);
         };
-        let limit = self.limit;
-        let length = usize::try_from(length).map_err(|_| FrameError::NegativeLength(length))?;
-        if length > limit {
-            return Err(FrameError::TooLong { length, limit });
-        }
-        self.length = Some(length);
+        self.length = Some(checked_length(length, self.limit)?);
         Ok(self.length)
     }
 
@@ -130,6 +128,49 @@ impl FrameSplitter {
         let length = self.length?;
         Some(length.saturating_sub(self.buffer.len()))
     }
+}
+
+fn checked_length(prefix: i32, limit: usize) -> Result<usize, FrameError> {
+    let length = usize::try_from(prefix).map_err(|_| FrameError::NegativeLength(prefix))?;
+    if length > limit {
+        return Err(FrameError::TooLong { length, limit });
+    }
+    Ok(length)
+}
+
+/// Reads the next frame from a blocking stream, and returns it without its length prefix; `None` if the stream has ended
+/// between two frames. It reads no byte beyond the frame. For `limit`, see [`FrameSplitter::new`].
+///
+/// # Errors
+/// Those of the stream; `UnexpectedEof` if it ends within a frame; `InvalidData` with a [`FrameError`] if the length is
+/// negative or above `limit`. Close the connection after any of them, including a timeout.
+pub fn read_frame(mut stream: impl Read, limit: usize) -> io::Result<Option<Bytes>> {
+    let mut read_up_to = |length: usize| {
+        let mut bytes = Vec::new();
+        stream
+            .by_ref()
+            .take(length.saturate())
+            .read_to_end(&mut bytes)?;
+        io::Result::Ok(bytes)
+    };
+    let cut_off = || {
+        io::Error::new(
+            io::ErrorKind::UnexpectedEof,
+            "the stream ends within a frame",
+        )
+    };
+    let prefix = match *read_up_to(4)? {
+        [] => return Ok(None),
+        [a, b, c, d] => i32::from_be_bytes([a, b, c, d]),
+        _ => return Err(cut_off()),
+    };
+    let length = checked_length(prefix, limit)
+        .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
+    let frame = read_up_to(length)?;
+    if frame.len() < length {
+        return Err(cut_off());
+    }
+    Ok(Some(frame.into()))
 }
 
 #[cfg(test)]
@@ -186,6 +227,22 @@ mod tests {
         splitter.push(&[0, 0, 0, 0]);
         assert_eq!(splitter.next_frame(), Err(error));
         assert_eq!(splitter.pending(), 0);
+    }
+
+    #[test]
+    fn a_blocking_read_tells_the_end_of_the_stream_from_a_bad_frame() {
+        let mut stream = &[0, 0, 0, 2, 7, 8, 0, 0, 0, 0][..];
+        assert_eq!(read_frame(&mut stream, 2).unwrap().unwrap(), [7, 8][..]);
+        assert!(read_frame(&mut stream, 2).unwrap().unwrap().is_empty());
+        assert_eq!(read_frame(&mut stream, 2).unwrap(), None);
+        for (bytes, kind) in [
+            (&[0, 0][..], io::ErrorKind::UnexpectedEof),
+            (&[0, 0, 0, 2, 7], io::ErrorKind::UnexpectedEof),
+            (&[0, 0, 0, 3, 7, 8, 9], io::ErrorKind::InvalidData),
+            (&[0xff; 4], io::ErrorKind::InvalidData),
+        ] {
+            assert_eq!(read_frame(bytes, 2).unwrap_err().kind(), kind);
+        }
     }
 
     #[test]

@@ -7,6 +7,10 @@ mod corpus;
 mod golden;
 mod json;
 mod leniency;
+mod prefixing;
+#[allow(dead_code, reason = "the tests do not call `main`")]
+#[path = "../../examples/prefixing_proxy.rs"]
+mod prefixing_proxy;
 mod topic_names;
 #[path = "../../examples/check-messages/vectors.rs"]
 mod vectors;
