@@ -6,7 +6,7 @@ use super::super::prelude::*;
 /// Creates topics, or only checks whether they could be.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreateTopicsRequest<'a> {
-    /// The topics to create.
+    /// One entry for each new topic.
     ///
     /// Versions 2 to 7.
     pub topics: Vec<CreatableTopic<'a>>,

@@ -10,7 +10,7 @@ pub struct DeleteTopicsRequest<'a> {
     ///
     /// Version 6. Other versions refuse any value but the default.
     pub topics: Vec<DeleteTopicState<'a>>,
-    /// Names of the topics to delete.
+    /// The topics that are to be deleted, by name.
     ///
     /// Versions 1 to 5. Other versions need `topics`, and refuse this field without it.
     pub topic_names: Vec<Cow<'a, str>>,

@@ -6,7 +6,7 @@ use super::super::prelude::*;
 /// Asks for state and members of classic groups.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeGroupsRequest<'a> {
-    /// Ids of the groups to describe.
+    /// The groups whose state and members are wanted, by id.
     ///
     /// Versions 0 to 6.
     pub groups: Vec<Cow<'a, str>>,

@@ -6,7 +6,7 @@ use super::super::prelude::*;
 /// Asks for state and members of share groups.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareGroupDescribeRequest<'a> {
-    /// Ids of the groups to describe.
+    /// The groups whose state and members are wanted, by id.
     ///
     /// Version 1.
     pub group_ids: Vec<Cow<'a, str>>,

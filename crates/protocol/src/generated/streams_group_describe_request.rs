@@ -6,7 +6,7 @@ use super::super::prelude::*;
 /// Asks for state, topology and members of streams groups.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamsGroupDescribeRequest<'a> {
-    /// Ids of the groups to describe.
+    /// The groups whose state and members are wanted, by id.
     ///
     /// Versions 0 to 1.
     pub group_ids: Vec<Cow<'a, str>>,
