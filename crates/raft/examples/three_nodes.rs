@@ -16,8 +16,11 @@ use std::{
 };
 
 use ottla_raft::{
-    BrokerId, Destination, ElectionState, FetchResponse, Input, LeaderEpoch, LogState, Mono,
-    Offset, Output, Raft, RaftStart, ReplicaKey, RequestId, RequestToken, Response, Timing,
+    BrokerId, LeaderEpoch, Mono, Offset, Timing,
+    machine::{
+        Destination, ElectionState, FetchResponse, Input, LogState, Output, Raft, RaftStart,
+        ReplicaKey, RequestId, RequestToken, Response,
+    },
 };
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;

@@ -28,8 +28,11 @@ use self::{
     packet::{Body, Payload},
 };
 use crate::{
-    Destination, Input, LogState, Output, Raft, RaftStart, ReplicaKey, RequestId, Response,
-    SnapshotId, Timing,
+    Timing,
+    machine::{
+        Destination, Input, LogState, Output, Raft, RaftStart, ReplicaKey, RequestId, Response,
+        SnapshotId,
+    },
 };
 
 /// The most bytes of the name of a quorum.
@@ -133,7 +136,7 @@ impl DurableNode {
             local: ReplicaKey::without_directory(local),
             voters: keys.collect(),
             voter_changes: Vec::new(),
-            election: crate::ElectionState::default(),
+            election: crate::machine::ElectionState::default(),
             log: LogState::default(),
             timing,
             seed: 0,

@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// Id of a request that this state machine sent; the response to it carries the same id. The ids of a run begin at a
-/// number below 2^47 that depends on [`RaftStart::seed`](crate::RaftStart::seed), so a transport must keep all bits.
+/// number below 2^47 that depends on [`RaftStart::seed`](crate::machine::RaftStart::seed), so a transport must keep all bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct RequestId(pub u64);
@@ -30,7 +30,7 @@ pub enum Destination {
 /// An event that the caller reports to the state machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
-    /// Time passed: [`crate::Raft::next_deadline`] was reached.
+    /// Time passed: [`crate::machine::Raft::next_deadline`] was reached.
     Tick,
     /// The state of the last [`Output::PersistElection`] is on the disk.
     ElectionPersisted,
@@ -119,7 +119,7 @@ pub enum Output {
     /// Write and sync the election state, then report [`Input::ElectionPersisted`]. There is no further
     /// output until then.
     PersistElection(ElectionState),
-    /// This node leads now. Records may be appended once [`crate::Raft::append_epoch`] says so.
+    /// This node leads now. Records may be appended once [`crate::machine::Raft::append_epoch`] says so.
     BecameLeader {
         /// The epoch it leads in.
         epoch: LeaderEpoch,

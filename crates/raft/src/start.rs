@@ -14,7 +14,7 @@ use crate::{
 /// The longest timeout, so that no deadline overflows.
 const TIMEOUT_MAX: Duration = Duration::from_hours(365 * 24);
 
-/// The initial state of a [`Raft`](crate::Raft) machine.
+/// The initial state of a [`Raft`](crate::machine::Raft) machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RaftStart {
     /// The current time.
@@ -25,7 +25,7 @@ pub struct RaftStart {
     pub voters: Vec<ReplicaKey>,
     /// Voter sets in the log after that, with the offsets of their records, ascending.
     pub voter_changes: Vec<(Offset, Vec<ReplicaKey>)>,
-    /// The state of the last [`Output::PersistElection`](crate::Output::PersistElection); the default at the first start.
+    /// The state of the last [`Output::PersistElection`](crate::machine::Output::PersistElection); the default at the first start.
     pub election: ElectionState,
     /// The log, durable up to its end. [`LogState::from_epochs`] builds it.
     pub log: LogState,
@@ -165,12 +165,12 @@ impl LogState {
     /// The state of a log that has one record for each of `epochs`. The records follow `snapshot`, or begin at offset 0.
     ///
     /// ```
-    /// use ottla_raft::{LeaderEpoch, LogState, Offset};
+    /// use ottla_raft::{LeaderEpoch, Offset, machine::LogState};
     ///
     /// let stored = [(LeaderEpoch(1), "x = 1"), (LeaderEpoch(1), "x = 2"), (LeaderEpoch(3), "y = 1")];
     /// let log = LogState::from_epochs(None, stored.iter().map(|record| record.0))?;
     /// assert_eq!((log.end, log.epochs.len()), (Offset(3), 2));
-    /// # Ok::<(), ottla_raft::StartError>(())
+    /// # Ok::<(), ottla_raft::machine::StartError>(())
     /// ```
     ///
     /// # Errors
@@ -198,7 +198,7 @@ impl LogState {
     }
 
     /// Refuses the states with which a node would misjudge another log, and so could lose committed records.
-    /// [`Raft::new`](crate::Raft::new) panics on these.
+    /// [`Raft::new`](crate::machine::Raft::new) panics on these.
     ///
     /// # Errors
     /// The first such fault.

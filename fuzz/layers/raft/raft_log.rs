@@ -5,7 +5,7 @@
 mod format;
 
 use format::{Content, Header, seal};
-use ottla_raft::{ElectionState, ReplicaKey, SnapshotId};
+use ottla_raft::machine;
 
 // A parsed file is encoded to the same content. The second file has right checksums, and a frame for each part of the input.
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {

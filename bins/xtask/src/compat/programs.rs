@@ -12,6 +12,18 @@ use crate::{
 const UPGRADE_STEPS: &[(&str, &str)] = &[
     ("v4_4::", ""),
     ("quorum_state, recode,", "broker::{quorum_state, recode},"),
+    (
+        "BrokerId, Input, LogState, Mono, Offset, Output, Raft, RaftStart, ReplicaKey, StartError}",
+        "BrokerId, Mono, Offset, machine::*}",
+    ),
+    (
+        "BrokerId, Destination, ElectionState, FetchResponse, Input, LeaderEpoch, LogState, Mono,",
+        "BrokerId, LeaderEpoch, Mono,",
+    ),
+    (
+        "Offset, Output, Raft, RaftStart, ReplicaKey, RequestId, RequestToken, Response, Timing,",
+        "Offset, Timing, machine::*,",
+    ),
 ];
 
 /// The page of the manual that has Rust programs. The READMEs of the supported crates have the others.

@@ -10,7 +10,7 @@ use ottla_types::{
     text::{Quoted, joined},
 };
 
-use crate::{Fault, StartError};
+use crate::machine::{Fault, StartError};
 
 /// Why a call of a [`DurableNode`](super::DurableNode) failed.
 #[derive(Debug, thiserror::Error)]

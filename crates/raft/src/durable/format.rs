@@ -14,7 +14,7 @@
 
 use ottla_types::{BrokerId, LeaderEpoch, Offset, Saturate, Uuid};
 
-use crate::{ElectionState, ReplicaKey, SnapshotId};
+use crate::machine::{ElectionState, ReplicaKey, SnapshotId};
 
 const MAGIC: &[u8; 8] = b"RAFT-LOG";
 const VERSION: u32 = 0;

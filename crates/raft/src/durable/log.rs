@@ -19,7 +19,7 @@ use super::{
     NodeError,
     format::{self, Content, Entry, Header, SEAL_BYTES, Unreadable},
 };
-use crate::{ElectionState, LogState, SnapshotId, StartError};
+use crate::machine::{ElectionState, LogState, SnapshotId, StartError};
 
 pub(super) const FILE_NAME: &str = "raft.log";
 

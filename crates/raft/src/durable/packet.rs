@@ -3,7 +3,7 @@
 use ottla_types::{BrokerId, Saturate};
 
 use super::{NodeError, STATE_BYTES_MAX, VALUE_BYTES_MAX, format, format::Entry};
-use crate::{Raft, Request, RequestId, Response};
+use crate::machine::{Raft, Request, RequestId, Response};
 
 /// A message from one [`DurableNode`](super::DurableNode) to another. Encode it with the feature `serde`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -191,7 +191,7 @@ fn timeouts_that_would_overflow_are_refused() {
         let opened = DurableNode::open(&dir, QUORUM, VOTERS[0], &VOTERS, timing, NOW);
         assert!(matches!(
             opened,
-            Err(NodeError::Start(crate::StartError::LongTimeout(_)))
+            Err(NodeError::Start(crate::machine::StartError::LongTimeout(_)))
         ));
     }
 }

@@ -307,7 +307,7 @@ impl Raft {
         self.resign_for(None);
     }
 
-    /// Like [`Input::Resign`](crate::Input::Resign), but `successor` stands for election before the other voters. It
+    /// Like [`Input::Resign`](crate::machine::Input::Resign), but `successor` stands for election before the other voters. It
     /// wins only if its log is as long as theirs, which [`Self::replicas`] shows.
     pub fn hand_over(&mut self, now: Mono, successor: BrokerId) {
         if self.halted || self.is_sole_voter() {

@@ -49,7 +49,7 @@ impl Raft {
     }
 
     /// Continues with a log that the caller has rebuilt, which must be synced. A leader resigns. `voters` and
-    /// `voter_changes` are as in [`RaftStart`](super::RaftStart).
+    /// `voter_changes` are as in [`RaftStart`](crate::machine::RaftStart).
     ///
     /// # Panics
     /// As [`Self::new`] does.

@@ -13,6 +13,7 @@ use crate::{
         BeginQuorumEpochRequest, EndQuorumEpochRequest, FetchRequest, FetchResponse,
         FetchSnapshotResponse, VoteRequest,
     },
+    start::{RaftStart, StartError},
 };
 
 mod detection;

@@ -1,6 +1,6 @@
 //! The disk of a simulated node. Its snapshot is the records before `start`.
 
-use ottla_raft::{ElectionState, FetchResponse, LogState, Response, SnapshotId};
+use ottla_raft::machine::{ElectionState, FetchResponse, LogState, Response, SnapshotId};
 use ottla_types::{ErrorCode, LeaderEpoch};
 
 use super::{Record, index};

@@ -14,8 +14,11 @@ use std::{
 
 use disk::Disk;
 use ottla_raft::{
-    Destination, Detection, Input, Output, Raft, RaftStart, ReplicaKey, Request, RequestId,
-    Response, SnapshotId, Timing,
+    Timing,
+    machine::{
+        Destination, Detection, Input, Output, Raft, RaftStart, ReplicaKey, Request, RequestId,
+        Response, SnapshotId,
+    },
 };
 use ottla_types::{BrokerId, LeaderEpoch, Mono, Offset, RequestToken, SplitMix64};
 

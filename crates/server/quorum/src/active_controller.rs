@@ -7,7 +7,7 @@ use ottla_metadata::{
     Command, Controller, Decision, Moment, Position,
     commands::{Activate, RegisterBroker},
 };
-use ottla_raft::Input;
+use ottla_raft::machine::Input;
 use ottla_types::{ErrorCode, LeaderEpoch, Mono, Now, Offset, Saturate, SplitMix64};
 use tracing::info;
 

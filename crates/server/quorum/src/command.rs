@@ -75,7 +75,7 @@ pub enum MetadataCommand {
 #[derive(Clone, Debug)]
 pub struct MemberCall {
     /// The request.
-    pub request: ottla_raft::Request,
+    pub request: ottla_raft::machine::Request,
     /// Most bytes of records that the answer may have.
     pub max_bytes: usize,
     /// The leader and its address, if the request names them.

@@ -9,7 +9,7 @@
 
 use std::{io, path::PathBuf};
 
-use ottla_raft::{FetchRequest, FetchResponse};
+use ottla_raft::machine::{FetchRequest, FetchResponse};
 use ottla_records::{BatchHeader, batches};
 use ottla_storage::fs::FileSystem;
 use ottla_types::{LeaderEpoch, Offset, extensions::files};

@@ -14,7 +14,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_raft::{EpochEnd, LostRecords};
+use ottla_raft::machine::{EpochEnd, LostRecords};
 use ottla_records::crc32c;
 use ottla_storage::fs::{Access, File, FileSystem};
 use ottla_types::{LeaderEpoch, Offset, extensions::files};

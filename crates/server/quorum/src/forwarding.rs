@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use ottla_interbroker::{Address, RawResponse, RequestResult};
 use ottla_protocol::messages::FetchResponse;
-use ottla_raft::{Request, RequestId};
+use ottla_raft::machine::{Request, RequestId};
 use ottla_types::{ErrorCode, Mono, Now, RequestToken};
 use tracing::info;
 

@@ -12,7 +12,7 @@ use ottla_metadata::{
     state::KRAFT_VERSION,
 };
 use ottla_protocol::messages::{VotersRecord, voters_record::Voter};
-use ottla_raft::{Input, ReplicaKey};
+use ottla_raft::machine::{Input, ReplicaKey};
 use ottla_records::control::{ControlType, control_batch};
 use ottla_storage::broker::snapshot;
 use ottla_types::{ErrorCode, Now};

@@ -14,7 +14,7 @@ use std::{
 
 use ottla_config::MetadataLog as MetadataLogConfig;
 use ottla_metadata::{VersionedRecord, state::FinalizedFeatures};
-use ottla_raft::{EpochStart, LogState};
+use ottla_raft::machine::{EpochStart, LogState};
 use ottla_records::{BatchBuilder, BatchView, Decompressor, RecordDraft, batches};
 use ottla_storage::{
     Log, LogConfig, OpenState,
@@ -185,7 +185,7 @@ impl MetadataLog {
 
     /// The offsets, epochs and snapshots of the log, for the start of `Raft`.
     pub(crate) fn state(&self) -> LogState {
-        let snapshot = |id: &SnapshotId| ottla_raft::SnapshotId {
+        let snapshot = |id: &SnapshotId| ottla_raft::machine::SnapshotId {
             end_offset: id.end_offset,
             epoch: id.epoch,
         };

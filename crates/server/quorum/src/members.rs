@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_config::BrokerConfig;
 use ottla_interbroker::Address;
 use ottla_protocol::messages::VotersRecord;
-use ottla_raft::Destination;
+use ottla_raft::machine::Destination;
 use ottla_types::{BrokerId, text::Escaped};
 
 /// Addresses of controllers, learnt from the configuration, the metadata log and the messages of other members.

@@ -13,7 +13,7 @@ use ottla_metadata::{
     Bootstrap, Consent, ControllerConfig, Image,
     commands::{RegisterBroker, RegisterController},
 };
-use ottla_raft::{ElectionState, FirstElection, LostRecords, Raft, RaftStart, ReplicaKey};
+use ottla_raft::machine::{ElectionState, FirstElection, LostRecords, Raft, RaftStart, ReplicaKey};
 use ottla_storage::fs::FileSystem;
 use ottla_types::{BrokerId, LeaderEpoch, Mono, Now, Offset, Saturate, Uuid, is_loopback};
 use tracing::{info, warn};

@@ -1,10 +1,10 @@
-//! The messages between [`ottla_raft::Raft`] and the other quorum members, with the records and snapshots that
+//! The messages between [`ottla_raft::machine::Raft`] and the other quorum members, with the records and snapshots that
 //! belong to them.
 
 use std::time::Duration;
 
 use ottla_interbroker::{Address, RequestResult};
-use ottla_raft::{
+use ottla_raft::machine::{
     Destination, Input, Outcome, Request, RequestId, Response, SnapshotId as RaftSnapshotId,
 };
 use ottla_records::batches;

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use ottla_interbroker::Address;
 use ottla_metadata::{Image, Refusal};
-use ottla_raft::Response;
+use ottla_raft::machine::Response;
 use ottla_types::{BrokerId, ErrorCode, Mono, Saturate, text::Escaped};
 use tracing::{info, warn};
 
@@ -143,7 +143,7 @@ impl Quorum {
     }
 
     /// Reports that two nodes lead in the same epoch.
-    pub(crate) fn report_conflict(&mut self, now: Mono, fault: &ottla_raft::Fault) {
+    pub(crate) fn report_conflict(&mut self, now: Mono, fault: &ottla_raft::machine::Fault) {
         self.problems.report(now, Subject::ConflictingLeaders, || {
             format!(
                 "The members of the metadata quorum disagree about its leader ({fault}). {DIVERGED}"

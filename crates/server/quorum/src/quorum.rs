@@ -9,7 +9,7 @@ use ottla_config::FastFailover;
 use ottla_interbroker::{Address, LinkEvent, LinkId, LinkOrder, Links};
 use ottla_metadata::{Controller, ControllerConfig, Image, commands::RegisterController};
 use ottla_protocol::messages::voters_record;
-use ottla_raft::{Fault as RaftFault, Raft, RequestId};
+use ottla_raft::machine::{Fault as RaftFault, Raft, RequestId};
 use ottla_storage::fs::FileSystem;
 use ottla_types::{BrokerEpoch, BrokerId, LeaderEpoch, Mono, Now, Offset, RequestToken, Uuid};
 

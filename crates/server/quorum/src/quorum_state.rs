@@ -10,7 +10,7 @@ use ottla_protocol::{
         quorum_state_data,
     },
 };
-use ottla_raft::{ElectionState, ReplicaKey};
+use ottla_raft::machine::{ElectionState, ReplicaKey};
 use ottla_records::control::{ControlType, control_batch};
 use ottla_storage::{broker::snapshot, fs::FileSystem};
 use ottla_types::{BrokerId, LeaderEpoch, Offset, Uuid, WallMs};

@@ -1,6 +1,6 @@
-//! Carries out the orders of [`ottla_raft::Raft`].
+//! Carries out the orders of [`ottla_raft::machine::Raft`].
 
-use ottla_raft::{ElectionState, Fault as RaftFault, Input, Output as RaftOutput};
+use ottla_raft::machine::{ElectionState, Fault as RaftFault, Input, Output as RaftOutput};
 use ottla_types::{BrokerId, LeaderEpoch, Now, Offset};
 
 use super::{

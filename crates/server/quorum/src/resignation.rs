@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ottla_metadata::Refusal;
-use ottla_raft::ReplicaStatus;
+use ottla_raft::machine::ReplicaStatus;
 use ottla_types::{BrokerId, ErrorCode, Mono};
 use tracing::info;
 

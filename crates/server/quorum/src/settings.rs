@@ -4,7 +4,7 @@ use std::{path::Path, time::Duration};
 
 use ottla_config::{BrokerConfig, FastFailover};
 use ottla_interbroker::silence::PULSE;
-use ottla_raft::{Detection, Timing};
+use ottla_raft::{Timing, machine::Detection};
 use ottla_types::Saturate;
 
 /// Whether this node is a controller whose configuration names no other one. Its metadata log may: see

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ottla_raft::Input;
+use ottla_raft::machine::Input;
 use ottla_types::Now;
 
 use super::{lifecycle::Lifecycle, quorum::Quorum};

@@ -1,6 +1,6 @@
 //! The progress of the quorum's replicas, for DescribeQuorum.
 
-use ottla_raft::ReplicaStatus;
+use ottla_raft::machine::ReplicaStatus;
 use ottla_types::{BrokerId, LeaderEpoch, Mono, Now, Offset, Saturate, Uuid, WallMs};
 
 use super::Quorum;

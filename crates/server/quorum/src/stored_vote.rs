@@ -11,7 +11,7 @@ use std::{
 };
 
 use ottla_protocol::broker::quorum_state::QuorumStateError;
-use ottla_raft::ElectionState;
+use ottla_raft::machine::ElectionState;
 use ottla_records::crc32c;
 use ottla_storage::fs::{Access, FileSystem};
 use ottla_types::extensions::files;

@@ -1,7 +1,7 @@
 //! One turn of the quorum: the order in which due work is done, and the time of the next turn.
 
 use ottla_metadata::{Controller, commands::Tick};
-use ottla_raft::Input;
+use ottla_raft::machine::Input;
 use ottla_types::{Mono, Now};
 
 use super::{

@@ -7,7 +7,7 @@ use std::{borrow::Cow, time::Duration};
 use ottla_interbroker::RequestResult;
 use ottla_metadata::{Refusal, state::KRAFT_VERSION};
 use ottla_protocol::messages::{VotersRecord, voters_record};
-use ottla_raft::ReplicaKey;
+use ottla_raft::machine::ReplicaKey;
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Now, Offset, Uuid};
 
 use super::{

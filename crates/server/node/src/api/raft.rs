@@ -13,7 +13,7 @@ use ottla_protocol::{
     },
 };
 use ottla_quorum::{MemberCall, MetadataCommand, MetadataReply, raft_wire};
-use ottla_raft::Request;
+use ottla_raft::machine::Request;
 use ottla_types::{BrokerId, ErrorCode};
 
 use crate::{

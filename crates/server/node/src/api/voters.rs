@@ -11,7 +11,7 @@ use ottla_protocol::messages::{
     UpdateRaftVoterRequest, UpdateRaftVoterResponse,
 };
 use ottla_quorum::{MetadataCommand, MetadataReply, VoterChange, VoterChangeKind};
-use ottla_raft::ReplicaKey;
+use ottla_raft::machine::ReplicaKey;
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Uuid};
 
 use crate::{

@@ -44,7 +44,7 @@ pub enum MetadataLogError {
     )]
     OnlyCopyDamaged { path: PathBuf, reason: String },
     #[error("committed records of the metadata quorum would be truncated: {0}. {DIVERGED}")]
-    Quorum(ottla_raft::Fault),
+    Quorum(ottla_raft::machine::Fault),
     #[error("the active controller lacks records of the metadata log in {}. {DIVERGED}", path.display())]
     OtherHistory { path: PathBuf },
     #[error(

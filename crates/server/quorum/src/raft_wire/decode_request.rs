@@ -9,7 +9,7 @@ use ottla_interbroker::Address;
 use ottla_protocol::messages::{
     BeginQuorumEpochRequest, EndQuorumEpochRequest, FetchRequest, FetchSnapshotRequest, VoteRequest,
 };
-use ottla_raft::{self as raft, ReplicaKey, Request, SnapshotId};
+use ottla_raft::machine::{self as raft, ReplicaKey, Request, SnapshotId};
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, Saturate, Uuid};
 
 use super::TOPIC;

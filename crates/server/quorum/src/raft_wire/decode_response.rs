@@ -8,7 +8,7 @@ use ottla_protocol::{
         VoteResponse, fetch_response, fetch_snapshot_response,
     },
 };
-use ottla_raft::{self as raft, EpochEnd, Outcome, Request, Response, SnapshotId};
+use ottla_raft::machine::{self as raft, EpochEnd, Outcome, Request, Response, SnapshotId};
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, Saturate};
 
 /// A decoded response: the part for `Raft`, the records in it, and the member addresses that it names.

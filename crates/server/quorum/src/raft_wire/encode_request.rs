@@ -8,7 +8,7 @@ use ottla_protocol::messages::{
     VoteRequest, begin_quorum_epoch_request, end_quorum_epoch_request, fetch_request,
     fetch_snapshot_request, vote_request,
 };
-use ottla_raft::{self as raft, ReplicaKey, Request};
+use ottla_raft::machine::{self as raft, ReplicaKey, Request};
 use ottla_types::{Saturate, Uuid};
 
 use super::TOPIC;

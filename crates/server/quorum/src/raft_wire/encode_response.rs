@@ -11,7 +11,7 @@ use ottla_protocol::{
         fetch_snapshot_response, vote_response,
     },
 };
-use ottla_raft::Response;
+use ottla_raft::machine::Response;
 use ottla_types::{Saturate, Uuid};
 
 use super::TOPIC;

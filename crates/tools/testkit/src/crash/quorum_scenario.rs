@@ -7,7 +7,7 @@ use std::{
 };
 
 use ottla_quorum::quorum_state::{self, FileVersion};
-use ottla_raft::{ElectionState, ReplicaKey};
+use ottla_raft::machine::{ElectionState, ReplicaKey};
 use ottla_storage::{
     broker::snapshot::{self, Snapshot, SnapshotId},
     fs::FileSystem,

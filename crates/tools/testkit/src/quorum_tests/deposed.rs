@@ -7,7 +7,7 @@ use ottla_protocol::messages::AlterConfigsRequest;
 use ottla_quorum::{
     Envelope, ForwardedClient, METADATA_DIRECTORY, MemberCall, MetadataCommand, MetadataRequest,
 };
-use ottla_raft::{BeginQuorumEpochRequest, Request};
+use ottla_raft::machine::{BeginQuorumEpochRequest, Request};
 use ottla_security::Identity;
 use ottla_types::{BrokerId, LeaderEpoch, RequestToken};
 
