@@ -1,38 +1,49 @@
 //! [`DurableNode`]: a [`Raft`] machine together with its log.
 //!
-//! Responsible for carrying out the outputs of the machine, and for the order in which the application sees snapshots and
-//! records. Not responsible for sockets or clocks.
+//! Responsible for the calls of the application, and for the order in which it sees snapshots, records and reads. Not
+//! responsible for sockets or clocks.
 //!
 //! D1  each committed record is returned once, in order, unless a returned snapshot contains it
 //! D2  after a failed write, the node does nothing more
+//! D3  a packet leaves only after the log is synced, so the mark in its stamp covers every record that it carries
+//! D4  a record is stored as committed before it is returned
+//! D5  a read is returned only after all records that were committed before it began
 
+mod admission;
+mod burst;
+mod driving;
 mod error;
 mod format;
+mod lineage;
 mod log;
 mod packet;
+mod reads;
+mod terms;
 #[cfg(test)]
 mod tests;
 
 use std::{
     collections::{BTreeMap, VecDeque},
+    hash::{BuildHasher as _, RandomState},
     path::Path,
 };
 
 pub use error::NodeError;
-use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, RequestToken, Saturate};
+use ottla_types::{BrokerId, LeaderEpoch, Mono, Offset, RequestToken};
 pub use packet::Packet;
 
 use self::{
-    format::Entry,
-    log::DiskLog,
-    packet::{Body, Payload},
+    admission::Admission,
+    burst::Collector,
+    driving::Caller,
+    format::{Entry, Standing},
+    log::{DiskLog, Owner, Start},
+    packet::Payload,
+    reads::Reads,
 };
 use crate::{
     Timing,
-    machine::{
-        Destination, Input, LogState, Output, Raft, RaftStart, ReplicaKey, RequestId, Response,
-        SnapshotId,
-    },
+    machine::{Input, Raft, SnapshotId},
 };
 
 /// The most bytes of the name of a quorum.
@@ -41,8 +52,6 @@ const NAME_BYTES_MAX: usize = 255;
 const VALUE_BYTES_MAX: usize = 1 << 20;
 /// The most bytes of a snapshot.
 const STATE_BYTES_MAX: usize = 1 << 30;
-/// The most bytes of records or of a snapshot in a packet. Even as JSON, such a packet fits a UDP datagram.
-const PAYLOAD_BYTES: usize = 8 << 10;
 
 /// Names a record. A new leader may put another record at the same offset, but only with a higher epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -55,6 +64,10 @@ pub struct RecordId {
     pub epoch: LeaderEpoch,
 }
 
+/// Names a call of [`DurableNode::read`]. Later calls on the same node have greater ids.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ReadId(u64);
+
 /// Something that the application must do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -65,6 +78,11 @@ pub enum Event {
     Restore(Vec<u8>),
     /// Apply this value to the application's state. A majority has synced it, so it can be acknowledged.
     Committed(RecordId, Vec<u8>),
+    /// Answer this read from the application's state, which now has every value that was committed before the read began.
+    Readable(ReadId),
+    /// This node no longer leads the given epoch. Its waiting reads get no event, and its waiting proposals may or may not be
+    /// committed. Send their clients to the next leader.
+    LeadershipLost(LeaderEpoch),
 }
 
 /// A node of a quorum with fixed voters, which keeps its vote, its records and its snapshot in a directory.
@@ -78,29 +96,52 @@ pub enum Event {
 ///
 /// # let dir = tempfile::tempdir()?;
 /// let (id, now) = (BrokerId(1), Mono(0));
-/// let mut node = DurableNode::open(&dir, "settings-1", id, &[id], Timing::default(), now)?;
+/// let mut node = DurableNode::create(&dir, "settings-1", id, &[id], Timing::default(), now)?;
 /// let record = node.propose(now, b"x = 1")?;
 /// assert_eq!(node.poll(now)?, Some(Event::Committed(record, b"x = 1".to_vec())));
+/// let read = node.read(now)?;
+/// assert_eq!(node.poll(now)?, Some(Event::Readable(read)));
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
+///
+/// # A lost or reverted directory
+///
+/// The voters remember how far each other's directories have advanced. A node takes part only after all others have answered
+/// it, or one [`Timing::fetch_timeout`] after the first answer; five with an empty directory. If any of them knows more than the
+/// directory has, the node stops with [`NodeError::Reverted`]. Replace it with [`join`](Self::join).
+///
+/// A commit is lost only if no node that can be reached knows of the loss:
+///
+/// 1. A node is started with `open` on an older copy, or with `create` on a wiped directory. Every node that knows better stays
+///    silent during the wait, and the node then forms a majority with nodes that lack the commit. This cannot be told from an
+///    ordinary start during an outage. When a node that knows returns, the reverted node stops. Of two nodes with different
+///    commits, the one with the older history stops with [`NodeError::Diverged`], and keeps its records.
+/// 2. As in case 1, but the nodes that knew have had a power cut. They sync their knowledge of the others and of commits only with
+///    their next record or vote, so the latest commit can be lost without an error.
+/// 3. All directories that have the commit are lost or reverted, for example that of the only voter.
 ///
 /// # Limits
 ///
 /// - The snapshot and the records after it are also in memory, so call [`snapshot`](Self::snapshot) from time to time.
-/// - A value has at most 1 MiB, and a snapshot 1 GiB. A packet carries at most 8 KiB, or one larger value.
-/// - A node whose directory is lost, reverted, unmounted or mistyped must not rejoin: it has forgotten its votes and
-///   acknowledgements. [`open`](Self::open) cannot tell that from a first start.
+/// - A value has at most 1 MiB, and a snapshot 1 GiB.
+/// - A packet carries at most 8 KiB, or one larger value. A round trip carries up to 128 packets, and fewer after a loss.
 ///
 /// # Errors
 ///
-/// [`NodeError::NotLeader`], [`NodeError::TooLarge`] and [`NodeError::InvalidPacket`] leave the node running. After any other
-/// error, all calls fail until the directory is opened again.
+/// [`NodeError::NotLeader`], [`NodeError::NotVoter`], [`NodeError::TooLarge`] and [`NodeError::InvalidPacket`] leave the node
+/// running. After any other error, all calls fail until the directory is opened again.
 #[derive(Debug)]
 pub struct DurableNode {
     raft: Raft,
     log: DiskLog,
-    /// The sender and the id of each request that has no response yet.
-    callers: BTreeMap<RequestToken, (BrokerId, RequestId)>,
+    timing: Timing,
+    admission: Admission,
+    collector: Collector,
+    reads: Reads,
+    /// The epochs whose end the application has not been told yet.
+    lost_epochs: VecDeque<LeaderEpoch>,
+    /// The sender of each request that has no response yet.
+    callers: BTreeMap<RequestToken, Caller>,
     last_token: u64,
     packets: VecDeque<Packet>,
     /// The offset after the last record or snapshot that the application has got.
@@ -112,16 +153,37 @@ pub struct DurableNode {
 }
 
 impl DurableNode {
-    /// Opens or creates the node `local` in `dir`, and locks that directory. It needs read access to the parent.
-    /// After a crash, it removes an unfinished write.
+    /// Creates the node `local` of a new quorum in `dir`, and locks that directory. It needs read access to the parent.
+    /// Call it once for each voter, and [`open`](Self::open) at every later start. Never call it because the log is missing.
     ///
-    /// All nodes must get the same `quorum` and `voters`. `quorum` is a name of at most 255 bytes. Choose a new one whenever you
-    /// start with empty directories, so that the directories and packets of an earlier quorum are refused.
+    /// All nodes must get the same `quorum` and `voters`. `quorum` is a name of at most 255 bytes. Choose a new one for each new
+    /// quorum, so that the directories and packets of an earlier one are refused.
     ///
     /// # Errors
-    /// [`NodeError::InUse`], [`NodeError::OtherNode`], [`NodeError::Damaged`], [`NodeError::UnknownVersion`] and
-    /// [`NodeError::Io`] concern the directory; [`NodeError::NotVoter`], [`NodeError::TooLarge`] and [`NodeError::Start`]
-    /// the arguments.
+    /// [`NodeError::Exists`], [`NodeError::InUse`] and [`NodeError::Io`] concern the directory; [`NodeError::NotVoter`],
+    /// [`NodeError::TooLarge`] and [`NodeError::Start`] the arguments.
+    pub fn create(
+        dir: impl AsRef<Path>,
+        quorum: &str,
+        local: BrokerId,
+        voters: &[BrokerId],
+        timing: Timing,
+        now: Mono,
+    ) -> Result<Self, NodeError> {
+        let owner = Owner {
+            quorum,
+            local,
+            voters,
+        };
+        Self::start(dir.as_ref(), &owner, Start::Create, timing, now)
+    }
+
+    /// Opens the node that [`create`](Self::create) or [`join`](Self::join) has made in `dir` with the same arguments. After a
+    /// crash, it removes an unfinished write. It converts the log of an earlier release.
+    ///
+    /// # Errors
+    /// [`NodeError::Missing`], [`NodeError::OtherNode`], [`NodeError::Damaged`], [`NodeError::UnknownVersion`], and those of
+    /// `create` except `Exists`.
     pub fn open(
         dir: impl AsRef<Path>,
         quorum: &str,
@@ -130,29 +192,64 @@ impl DurableNode {
         timing: Timing,
         now: Mono,
     ) -> Result<Self, NodeError> {
-        let keys = voters.iter().copied().map(ReplicaKey::without_directory);
-        let mut start = RaftStart {
-            now,
-            local: ReplicaKey::without_directory(local),
-            voters: keys.collect(),
-            voter_changes: Vec::new(),
-            election: crate::machine::ElectionState::default(),
-            log: LogState::default(),
-            timing,
-            seed: 0,
+        let owner = Owner {
+            quorum,
+            local,
+            voters,
         };
+        Self::start(dir.as_ref(), &owner, Start::Open, timing, now)
+    }
+
+    /// Creates a replacement in `dir` for the voter `local`, whose directory is lost, damaged or reverted. Later starts use
+    /// [`open`](Self::open), even if the node [is still joining](Self::is_joining).
+    ///
+    /// The other voters go on serving. The node waits until enough of them have answered: both others of three, or three others of
+    /// five. It then copies their records. Until it has caught up, it does not stand for election, and votes only for a log that
+    /// has everything which the earlier directory may have acknowledged. The earlier directory is refused from then on.
+    ///
+    /// # Errors
+    /// [`NodeError::OnlyVoter`], and those of [`create`](Self::create).
+    pub fn join(
+        dir: impl AsRef<Path>,
+        quorum: &str,
+        local: BrokerId,
+        voters: &[BrokerId],
+        timing: Timing,
+        now: Mono,
+    ) -> Result<Self, NodeError> {
+        let owner = Owner {
+            quorum,
+            local,
+            voters,
+        };
+        Self::start(dir.as_ref(), &owner, Start::Join, timing, now)
+    }
+
+    fn start(
+        dir: &Path,
+        owner: &Owner<'_>,
+        start: Start,
+        timing: Timing,
+        now: Mono,
+    ) -> Result<Self, NodeError> {
         // Wrong arguments must not be stored.
-        start.check()?;
-        check_size(quorum.as_bytes(), NAME_BYTES_MAX)?;
-        if !voters.contains(&local) {
-            return Err(NodeError::NotVoter(local));
+        driving::empty_start(owner.local, owner.voters, timing, now).check()?;
+        check_size(owner.quorum.as_bytes(), NAME_BYTES_MAX)?;
+        if !owner.voters.contains(&owner.local) {
+            return Err(NodeError::NotVoter(owner.local));
         }
-        let log = DiskLog::open(dir.as_ref(), quorum, local, voters)?;
-        (start.election, start.log) = (log.election(), log.state()?);
-        start.seed = u64::from(local.0.cast_unsigned()) << 32 | u64::from(log.start_count());
+        if start == Start::Join && owner.voters.len() == 1 {
+            return Err(NodeError::OnlyVoter);
+        }
+        let log = DiskLog::open(dir, owner, start)?;
         let mut node = Self {
-            raft: Raft::try_new(start)?,
+            raft: Self::machine(&log, timing, now, None)?,
+            admission: Admission::new(now, log.other_voters()),
             log,
+            timing,
+            collector: Collector::new(),
+            reads: Reads::default(),
+            lost_epochs: VecDeque::new(),
             callers: BTreeMap::new(),
             last_token: 0,
             packets: VecDeque::new(),
@@ -161,8 +258,14 @@ impl DurableNode {
             is_sync_due: false,
             is_stopped: false,
         };
-        node.step(now, Input::Tick, Payload::default())?;
+        node.seek_admission(now)?;
         Ok(node)
+    }
+
+    /// Whether this node is a [replacement](Self::join) that has not caught up yet.
+    #[must_use]
+    pub fn is_joining(&self) -> bool {
+        self.log.standing() == Standing::Joining
     }
 
     /// The state machine, which tells the leader, the epoch and the high watermark.
@@ -174,7 +277,13 @@ impl DurableNode {
     /// When [`poll`](Self::poll) is due, if nothing happens before.
     #[must_use]
     pub fn next_deadline(&self) -> Option<Mono> {
-        self.raft.next_deadline()
+        let deadlines = [
+            self.machine_deadline(),
+            self.admission.next_deadline(),
+            self.collector.next_deadline(),
+            self.reads.next_deadline(),
+        ];
+        deadlines.into_iter().flatten().min()
     }
 
     /// Appends a value on the leader. Proposals between two calls of [`poll`](Self::poll) share one sync.
@@ -187,56 +296,96 @@ impl DurableNode {
     pub fn propose(&mut self, now: Mono, value: &[u8]) -> Result<RecordId, NodeError> {
         check_size(value, VALUE_BYTES_MAX)?;
         self.guarded(|node| {
-            let Some(epoch) = node.raft.append_epoch() else {
-                let leader = node.raft.leader().filter(|it| *it != node.raft.local().id);
-                return Err(NodeError::NotLeader(leader));
+            let epoch = node.led_epoch()?;
+            let offset = node.log.end();
+            let entry = Entry {
+                epoch,
+                value: Some(value.to_vec()),
+                term_id: 0,
             };
-            let (offset, value) = (node.log.end(), Some(value.to_vec()));
-            node.append(now, Entry { epoch, value })?;
+            node.append(now, entry)?;
             node.step(now, Input::Tick, Payload::default())?;
             Ok(RecordId { offset, epoch })
+        })
+    }
+
+    /// Begins a linearizable read on the leader. Answer it at [`Event::Readable`] with the returned id, which takes one round
+    /// trip and no write. Reads between two calls of [`poll`](Self::poll) share that round trip.
+    ///
+    /// Without this call, the application's state may be stale: a node that is cut off takes itself for the leader for a while.
+    ///
+    /// # Errors
+    /// [`NodeError::NotLeader`].
+    pub fn read(&mut self, now: Mono) -> Result<ReadId, NodeError> {
+        self.guarded(|node| node.led_epoch().map(|_| node.reads.begin(now)))
+    }
+
+    /// Gives up the leadership, so that another voter is elected without a timeout. `successor` stands first, and wins if it has
+    /// all records; with `None`, the voter with the longest log does. The only voter goes on leading.
+    ///
+    /// Before a shutdown, keep delivering packets while [`Raft::is_resigning`].
+    ///
+    /// # Errors
+    /// [`NodeError::NotLeader`], [`NodeError::NotVoter`].
+    pub fn resign(&mut self, now: Mono, successor: Option<BrokerId>) -> Result<(), NodeError> {
+        self.guarded(|node| {
+            node.led_epoch()?;
+            match successor {
+                Some(id) if !node.log.voters().contains(&id) => {
+                    return Err(NodeError::NotVoter(id));
+                }
+                Some(id) => node.raft.hand_over(now, id),
+                None => node.raft.handle(now, Input::Resign),
+            }
+            node.step(now, Input::Tick, Payload::default())
         })
     }
 
     /// Processes a packet of another node.
     ///
     /// # Errors
-    /// [`NodeError::InvalidPacket`] if the packet is for another quorum or node, or is not from a voter.
+    /// [`NodeError::InvalidPacket`] if the packet is for another quorum or node, is not from a voter, or is from Ottla 0.1.3.
+    /// [`NodeError::Reverted`] and [`NodeError::Diverged`] if it shows that this node must not go on.
     pub fn receive(&mut self, now: Mono, packet: Packet) -> Result<(), NodeError> {
         self.guarded(|node| {
-            packet.check(node.log.quorum(), &node.raft)?;
-            let Packet { from, id, body, .. } = packet;
-            match body {
-                Body::Request(request) => {
-                    node.last_token += 1;
-                    let token = RequestToken(node.last_token);
-                    node.callers.insert(token, (from, id));
-                    node.step(now, Input::Request { token, request }, Payload::default())
-                }
-                Body::Response(response, payload) => {
-                    node.step(now, Input::Response { id, response }, payload)
-                }
+            if node.log.standing() == Standing::Refused {
+                return Err(node.refusal());
             }
+            packet.check(node.log.quorum(), &node.raft)?;
+            let stamp = packet.stamp.ok_or(NodeError::InvalidPacket(
+                "it is from an earlier release. Upgrade its sender",
+            ))?;
+            if !node.screen(now, packet.from, &stamp, &packet.body)? {
+                return Ok(());
+            }
+            node.dispatch(
+                now,
+                Caller::new(packet.from, packet.id, &stamp),
+                packet.body,
+            )
         })
     }
 
     /// Fires the timers, syncs the log, and returns the next event.
     ///
+    /// After a start, it returns the values that the log knows to be committed without waiting for other nodes. So a program
+    /// that delivers no packets can save the state of a node that has stopped.
+    ///
     /// # Errors
-    /// [`NodeError::Io`], [`NodeError::Fault`].
+    /// [`NodeError::Io`], [`NodeError::Fault`]. [`NodeError::Reverted`] after the last value of a log that was refused before.
     pub fn poll(&mut self, now: Mono) -> Result<Option<Event>, NodeError> {
         self.guarded(|node| {
-            if node.next_deadline().is_some_and(|due| due <= now) {
-                node.step(now, Input::Tick, Payload::default())?;
-            }
-            // Packets go first, so that the followers sync while the leader does.
-            if node.packets.is_empty() && std::mem::take(&mut node.is_sync_due) {
+            node.fire_timers(now)?;
+            while std::mem::take(&mut node.is_sync_due) {
                 node.log.sync()?;
                 let end = node.log.end();
                 node.step(now, Input::Synced { end }, Payload::default())?;
             }
-            let packet = node.packets.pop_front();
-            Ok(packet.map(Event::Send).or_else(|| node.next_committed()))
+            node.log.store_committed(node.committed())?;
+            match node.next_event() {
+                None if node.log.standing() == Standing::Refused => Err(node.refusal()),
+                event => Ok(event),
+            }
         })
     }
 
@@ -257,7 +406,8 @@ impl DurableNode {
             let epoch = last.epoch;
             let id = SnapshotId { end_offset, epoch };
             let later = node.log.entries_from(end_offset).to_vec();
-            node.log.replace(id, format::seal(state), later)?;
+            let sealed = format::seal_snapshot(node.log.terms().before(end_offset), state);
+            node.log.replace(id, sealed, later)?;
             let input = Input::SnapshotsChanged {
                 log_start: end_offset,
                 oldest: Some(id),
@@ -280,14 +430,47 @@ impl DurableNode {
         result
     }
 
+    fn led_epoch(&self) -> Result<LeaderEpoch, NodeError> {
+        let other = self.raft.leader().filter(|it| *it != self.log.local());
+        self.raft.append_epoch().ok_or(NodeError::NotLeader(other))
+    }
+
+    fn committed(&self) -> Offset {
+        self.raft.high_watermark().unwrap_or(Offset(0))
+    }
+
+    fn next_event(&mut self) -> Option<Event> {
+        self.next_packet()
+            .or_else(|| self.next_committed())
+            .or_else(|| self.lost_epochs.pop_front().map(Event::LeadershipLost))
+            .or_else(|| self.next_read())
+    }
+
+    fn next_packet(&mut self) -> Option<Event> {
+        let mut packet = self.packets.pop_front()?;
+        // The log may have been synced since the packet was queued (D3).
+        packet.stamp.as_mut()?.mark = self.log.mark();
+        Some(Event::Send(packet))
+    }
+
+    fn next_read(&mut self) -> Option<Event> {
+        // A new leader knows the earlier commits only once it has committed a record of its own (D5).
+        if !self.raft.is_caught_up() {
+            return None;
+        }
+        self.reads
+            .take_ready(self.log.voters().len())
+            .map(Event::Readable)
+    }
+
     fn next_committed(&mut self) -> Option<Event> {
         if self.applied < self.log.start() {
             self.applied = self.log.start();
             return Some(Event::Restore(self.log.snapshot_state().to_vec()));
         }
-        while Some(self.applied) < self.raft.high_watermark() {
+        while self.applied < self.committed() {
             let offset = self.applied;
-            let Entry { epoch, value } = self.log.entries_from(offset).first()?.clone();
+            let Entry { epoch, value, .. } = self.log.entries_from(offset).first()?.clone();
             self.applied = offset.next();
             if let Some(value) = value {
                 return Some(Event::Committed(RecordId { offset, epoch }, value));
@@ -295,133 +478,11 @@ impl DurableNode {
         }
         None
     }
+}
 
-    /// Passes an input to the machine, and carries out all outputs. `payload` came with the input.
-    fn step(&mut self, now: Mono, input: Input, mut payload: Payload) -> Result<(), NodeError> {
-        self.raft.handle(now, input);
-        while let Some(output) = self.raft.poll_output() {
-            if let Some(result) = self.carry_out(now, output, &mut payload)? {
-                self.raft.handle(now, result);
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns the input that reports the result, if there is one.
-    fn carry_out(
-        &mut self,
-        now: Mono,
-        output: Output,
-        payload: &mut Payload,
-    ) -> Result<Option<Input>, NodeError> {
-        match output {
-            Output::PersistElection(election) => {
-                self.log.store_election(election)?;
-                return Ok(Some(Input::ElectionPersisted));
-            }
-            Output::AppendLeaderChange { epoch, .. } => {
-                self.append(now, Entry { epoch, value: None })?;
-            }
-            Output::AppendFetched { id, at, max_epoch } => {
-                let mut last_epoch = self.log.last_epoch();
-                for entry in std::mem::take(&mut payload.entries) {
-                    if !(last_epoch..=max_epoch).contains(&entry.epoch) {
-                        break;
-                    }
-                    last_epoch = entry.epoch;
-                    self.append(now, entry)?;
-                }
-                return Ok((self.log.end() == at).then_some(Input::AppendRefused { id }));
-            }
-            Output::SyncLog => self.is_sync_due = true,
-            Output::Truncate { to } => {
-                self.log.truncate(to)?;
-                let end = self.log.end();
-                return Ok(Some(Input::Truncated { end }));
-            }
-            Output::StoreSnapshotPart {
-                snapshot, position, ..
-            } => {
-                self.download.truncate(position.saturate());
-                self.download.append(&mut payload.part);
-                let position = self.download.len().saturate();
-                return Ok(Some(Input::SnapshotPartStored { snapshot, position }));
-            }
-            Output::InstallSnapshot { snapshot } => {
-                let sealed = std::mem::take(&mut self.download);
-                // The machine asks again after its fetch timeout.
-                format::unseal(&sealed).ok_or(NodeError::InvalidPacket(
-                    "it completes a snapshot with a wrong checksum",
-                ))?;
-                self.log.replace(snapshot, sealed, Vec::new())?;
-                let voters = None;
-                return Ok(Some(Input::SnapshotInstalled { snapshot, voters }));
-            }
-            Output::Send { id, to, request } => match to {
-                Destination::Node(to) => self.send(to, id, Body::Request(request)),
-                Destination::Bootstrap => return Ok(Some(Input::RequestFailed { id })),
-            },
-            Output::Respond { token, response } => self.respond(token, response),
-            Output::Fault(fault) => return Err(NodeError::Fault(fault)),
-            Output::BecameLeader { .. }
-            | Output::BecameFollower { .. }
-            | Output::BecameUnattached { .. }
-            | Output::Resigned { .. }
-            | Output::HighWatermark(_) => {}
-        }
-        Ok(None)
-    }
-
-    fn append(&mut self, now: Mono, entry: Entry) -> Result<(), NodeError> {
-        let epoch = entry.epoch;
-        self.log.append(entry)?;
-        let end = self.log.end();
-        self.raft.handle(now, Input::Appended { end, epoch });
-        Ok(())
-    }
-
-    /// Sends a response, with the records or the part of the snapshot that it announces.
-    fn respond(&mut self, token: RequestToken, mut response: Response) {
-        let mut payload = Payload::default();
-        if let Response::Fetch(fetch) = &response
-            && let Some(from) = fetch.records_from
-        {
-            let mut bytes = 0;
-            let fits = |(index, entry): &(usize, &Entry)| {
-                bytes += entry.stored_bytes();
-                *index == 0 || bytes <= PAYLOAD_BYTES
-            };
-            let entries = self.log.entries_from(from).iter().enumerate();
-            payload.entries = entries.take_while(fits).map(|it| it.1.clone()).collect();
-        } else if let Response::FetchSnapshot(part) = &mut response
-            && part.outcome.error.is_none()
-        {
-            let sealed = self.log.sealed_snapshot(part.snapshot);
-            let rest = sealed.and_then(|it| it.get(part.position.saturate()..));
-            match (sealed, rest.and_then(|it| it.chunks(PAYLOAD_BYTES).next())) {
-                (Some(sealed), Some(bytes)) => {
-                    (part.size, part.length) = (sealed.len().saturate(), bytes.len().saturate());
-                    payload.part = bytes.to_vec();
-                }
-                (Some(_), None) => part.outcome.error = ErrorCode::POSITION_OUT_OF_RANGE,
-                (None, _) => part.outcome.error = ErrorCode::SNAPSHOT_NOT_FOUND,
-            }
-        }
-        if let Some((to, id)) = self.callers.remove(&token) {
-            self.send(to, id, Body::Response(response, payload));
-        }
-    }
-
-    fn send(&mut self, to: BrokerId, id: RequestId, body: Body) {
-        let (quorum, from) = (self.log.quorum().to_owned(), self.raft.local().id);
-        self.packets.push_back(Packet {
-            quorum,
-            from,
-            to,
-            id,
-            body,
-        });
-    }
+/// A number that no other run or term has. It is not zero, and below 2^53, so that a JSON number holds it exactly.
+fn random_id() -> u64 {
+    (RandomState::new().hash_one(0) >> 11).max(1)
 }
 
 fn check_size(bytes: &[u8], limit: usize) -> Result<(), NodeError> {

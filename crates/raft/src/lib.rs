@@ -22,7 +22,7 @@ mod role;
 mod start;
 mod timing;
 
-pub use durable::{DurableNode, Event, NodeError, Packet, RecordId};
+pub use durable::{DurableNode, Event, NodeError, Packet, ReadId, RecordId};
 pub use timing::Timing;
 
 // Re-exports, so that programs need only this crate.

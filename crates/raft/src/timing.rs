@@ -40,6 +40,11 @@ impl Timing {
         self.fetch_timeout * 3 / 2
     }
 
+    /// The pause before a durable node repeats a greeting or a read's probe. Several fit a fetch timeout, so one may be lost.
+    pub(crate) fn resend_interval(&self) -> Duration {
+        (self.fetch_timeout / 8).max(Duration::from_millis(1))
+    }
+
     pub(crate) fn begin_epoch_resend(&self) -> Duration {
         self.fetch_timeout / 2
     }

@@ -24,6 +24,17 @@ const UPGRADE_STEPS: &[(&str, &str)] = &[
         "Offset, Output, Raft, RaftStart, ReplicaKey, RequestId, RequestToken, Response, Timing,",
         "Offset, Timing, machine::*,",
     ),
+    (
+        "DurableNode::open(dir, quorum, id, &voters, timing, now())?",
+        "match std::env::var_os(\"FIRST_START\") {
+            Some(_) => DurableNode::create(dir, quorum, id, &voters, timing, now())?,
+            None => DurableNode::open(dir, quorum, id, &voters, timing, now())?,
+        }",
+    ),
+    (
+        "other => return Err(format!(\"unknown event",
+        "Event::LeadershipLost(_) => {} other => return Err(format!(\"unknown event",
+    ),
 ];
 
 /// The page of the manual that has Rust programs. The READMEs of the supported crates have the others.

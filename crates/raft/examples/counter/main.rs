@@ -2,11 +2,12 @@
 //!
 //! `node.rs` is the counter. This file starts three of them, and plays their client and a bad network: it delays, repeats and
 //! reorders their packets. Each round kills a node. The others write a snapshot meanwhile, which that node loads after its restart.
+//! Every second round also deletes the directory of that node, and replaces it.
 //!
 //! ```sh
 //! cargo run -p ottla-raft --example counter          # three rounds
 //! cargo run -p ottla-raft --example counter -- 30
-//! cargo run -p ottla-raft --example counter -- counter-1 data/0 0 127.0.0.1:7000 127.0.0.1:7001 127.0.0.1:7002   # one node
+//! cargo run -p ottla-raft --example counter -- create counter-1 data/0 0 127.0.0.1:7000 127.0.0.1:7001 127.0.0.1:7002   # one node
 //! ```
 #![allow(clippy::print_stdout, reason = "an example")]
 #![allow(clippy::disallowed_methods, reason = "a program reads the clock")]
@@ -15,7 +16,7 @@ mod node;
 
 use std::{
     collections::BTreeMap,
-    env,
+    env, fs,
     io::{self, ErrorKind},
     net::{SocketAddr, UdpSocket},
     path::Path,
@@ -58,12 +59,21 @@ fn run(rounds: u32) -> Result<()> {
         );
         cluster.nodes.remove(&victim);
         cluster.increment(12)?;
-        cluster.start(victim)?;
+        if round % 2 == 0 {
+            println!("Node {victim} loses its directory, and is replaced.");
+            fs::remove_dir_all(dir.path().join(victim.to_string()))?;
+            cluster.start(victim, "join")?;
+            // The quorum tolerates the next failure only once the replacement has caught up.
+            cluster.wait_until_joined(victim)?;
+        } else {
+            cluster.start(victim, "open")?;
+        }
         leader = cluster.increment(3)?;
     }
     println!("The total is {}. All nodes are killed.", cluster.total);
     cluster.nodes.clear();
-    (0..3).try_for_each(|id| cluster.start(BrokerId(id)))?;
+    (0..3).try_for_each(|id| cluster.start(BrokerId(id), "open"))?;
+    assert_eq!(cluster.read()?, cluster.total, "a read was stale");
     cluster.increment(1)?;
     println!(
         "The total is {}. No increment was lost or counted twice.",
@@ -109,15 +119,19 @@ impl<'a> Cluster<'a> {
             packet_count: 0,
             total: 0,
         };
-        (0..3).try_for_each(|id| cluster.start(BrokerId(id)))?;
+        (0..3).try_for_each(|id| cluster.start(BrokerId(id), "create"))?;
         Ok(cluster)
     }
 
-    fn start(&mut self, id: BrokerId) -> Result<()> {
+    fn start(&mut self, id: BrokerId, action: &str) -> Result<()> {
         let mut addresses = vec![self.socket.local_addr()?.to_string(); 3];
         addresses[usize::try_from(id.0)?] = "localhost:0".into();
         let dir = self.dir.join(id.to_string());
-        let arguments = format!("example\n{}\n{id}\n{}", dir.display(), addresses.join("\n"));
+        let arguments = format!(
+            "{action}\nexample\n{}\n{id}\n{}",
+            dir.display(),
+            addresses.join("\n")
+        );
         let child = Command::new(env::current_exe()?)
             .env(NODE_VARIABLE, arguments)
             .stdin(Stdio::piped())
@@ -130,25 +144,55 @@ impl<'a> Cluster<'a> {
 
     /// Makes `count` increments one after the other, and checks each total. Returns the node that has answered last.
     fn increment(&mut self, count: u64) -> Result<BrokerId> {
-        let (goal, mut retry_at) = (self.total + count, Instant::now());
+        let mut leader = BrokerId::NONE;
+        for sequence in self.total + 1..=self.total + count {
+            let client = "example".into();
+            let message = Message::Increment(Increment { client, sequence });
+            let total;
+            (total, leader) = self.ask(&message, |answer, sender| match answer {
+                Message::Counted {
+                    sequence: answered,
+                    total,
+                } if answered == sequence => Some((total, sender)),
+                _ => None,
+            })?;
+            assert_eq!(total, sequence, "an increment was lost or counted twice");
+            self.total = total;
+        }
+        Ok(leader)
+    }
+
+    fn read(&mut self) -> Result<u64> {
+        self.ask(&Message::Read, |answer, _| match answer {
+            Message::Total(total) => Some(total),
+            _ => None,
+        })
+    }
+
+    fn wait_until_joined(&mut self, id: BrokerId) -> Result<()> {
+        self.ask(&Message::Status, |answer, sender| {
+            (sender == id && matches!(answer, Message::Joining(false))).then_some(())
+        })
+    }
+
+    /// Sends `message` to all nodes until `accept` takes an answer and its sender.
+    fn ask<T>(
+        &mut self,
+        message: &Message,
+        accept: impl Fn(Message, BrokerId) -> Option<T>,
+    ) -> Result<T> {
+        let mut retry_at = Instant::now();
         loop {
             if retry_at <= Instant::now() {
-                let (client, sequence) = ("example".into(), self.total + 1);
-                let message = Message::Increment(Increment { client, sequence });
                 for id in self.nodes.keys() {
-                    self.send_to(*id, &message)?;
+                    self.send_to(*id, message)?;
                 }
                 retry_at = Instant::now() + Duration::from_millis(200);
             }
-            let Some((Message::Counted { sequence, total }, Some(leader))) = self.relay()? else {
-                continue;
-            };
-            if sequence == self.total + 1 {
-                assert_eq!(total, sequence, "an increment was lost or counted twice");
-                (self.total, retry_at) = (total, Instant::now());
-                if total == goal {
-                    return Ok(leader);
-                }
+            if let Some((answer, Some(sender))) = self.relay()?
+                && let Some(accepted) = accept(answer, sender)
+            {
+                return Ok(accepted);
             }
         }
     }

@@ -1,7 +1,9 @@
 //! A node of a durable, replicated counter, over UDP. This file is a whole program.
 //!
-//! Its arguments are the name of the quorum, a directory, its id from 0, and the addresses of all nodes. A client sends
-//! `{"Increment":{"client":"alice","sequence":1}}` to all nodes, until the leader answers.
+//! Its arguments are `create`, `open` or `join`, the name of the quorum, a directory, its id from 0, and the addresses of all
+//! nodes. Use `create` at the first start of the quorum, `join` to replace a lost directory, and otherwise `open`.
+//!
+//! A client sends `{"Increment":{"client":"alice","sequence":1}}` or `"Read"` to all nodes, until the leader answers.
 #![allow(clippy::print_stderr, reason = "an example")]
 #![allow(clippy::disallowed_methods, reason = "a program reads the clock")]
 
@@ -28,6 +30,12 @@ pub(crate) enum Message {
         sequence: u64,
         total: u64,
     },
+    Read,
+    /// The answer to a read. It includes every increment that was answered before the read was sent.
+    Total(u64),
+    Status,
+    /// The answer to `Status`: whether the node is a replacement that has not caught up.
+    Joining(bool),
 }
 
 /// A client numbers its increments from 1, so that a repeated one counts only once.
@@ -52,9 +60,15 @@ pub(crate) fn exit_code(result: Result<()>) -> ExitCode {
     result.map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
 }
 
-pub(crate) fn run(arguments: &[String]) -> Result<()> {
-    let [quorum, dir, id, addresses @ ..] = arguments else {
-        return Err("usage: counter QUORUM DIRECTORY ID HOST:PORT...".into());
+fn start(arguments: &[String], now: Mono) -> Result<(DurableNode, BTreeMap<BrokerId, SocketAddr>)> {
+    let [action, quorum, dir, id, addresses @ ..] = arguments else {
+        return Err("usage: counter create|open|join QUORUM DIRECTORY ID HOST:PORT...".into());
+    };
+    let start = match action.as_str() {
+        "create" => DurableNode::create,
+        "open" => DurableNode::open,
+        "join" => DurableNode::join,
+        _ => return Err(format!("{action} is not create, open or join").into()),
     };
     let mut peers = BTreeMap::<_, SocketAddr>::new();
     for (id, address) in (0..).zip(addresses) {
@@ -63,9 +77,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<()> {
         let lowest = found.map_err(|it| format!("{address}: {it}"))?.min();
         peers.insert(BrokerId(id), lowest.ok_or("a host has no address")?);
     }
-    let (id, voters) = (BrokerId(id.parse()?), Vec::from_iter(peers.keys().copied()));
-    let started = Instant::now();
-    let now = || Mono(0) + started.elapsed();
+    let voters = Vec::from_iter(peers.keys().copied());
     let timing = Timing {
         election_timeout: Duration::from_millis(500),
         fetch_timeout: Duration::from_millis(800),
@@ -73,9 +85,19 @@ pub(crate) fn run(arguments: &[String]) -> Result<()> {
         fetch_max_wait: Duration::from_millis(100),
         ..Timing::default()
     };
-    let mut node = DurableNode::open(dir, quorum, id, &voters, timing, now())?;
-    let socket = UdpSocket::bind(peers[&id])?;
-    let (mut counter, mut waiting) = (Counter::default(), BTreeMap::new());
+    let node = start(dir, quorum, BrokerId(id.parse()?), &voters, timing, now)?;
+    Ok((node, peers))
+}
+
+pub(crate) fn run(arguments: &[String]) -> Result<()> {
+    let started = Instant::now();
+    let now = || Mono(0) + started.elapsed();
+    let (mut node, peers) = start(arguments, now())?;
+    let socket = UdpSocket::bind(peers[&node.raft().local().id])?;
+    let mut counter = Counter::default();
+    // The clients of the waiting proposals and reads.
+    let mut writers = BTreeMap::new();
+    let mut readers = BTreeMap::new();
     let mut buffer = vec![0; 1 << 16];
     loop {
         while let Some(event) = node.poll(now())? {
@@ -89,14 +111,22 @@ pub(crate) fn run(arguments: &[String]) -> Result<()> {
                     *last = sequence.max(*last);
                     counter.total += u64::from(is_new);
                     let total = counter.total;
-                    if let Some(client) = waiting.remove(&record) {
+                    if let Some(client) = writers.remove(&record) {
                         send(&socket, client, &Message::Counted { sequence, total })?;
                     }
-                    // Earlier proposals were replaced by another leader. Their clients try again.
-                    waiting = waiting.split_off(&record);
                     if is_new && total.is_multiple_of(10) {
                         node.snapshot(now(), &serde_json::to_vec(&counter)?)?;
                     }
+                }
+                Event::Readable(read) => {
+                    if let Some(client) = readers.remove(&read) {
+                        send(&socket, client, &Message::Total(counter.total))?;
+                    }
+                }
+                // The clients try again, and the next leader answers.
+                Event::LeadershipLost(_) => {
+                    writers.clear();
+                    readers.clear();
                 }
                 other => return Err(format!("unknown event: {other:?}").into()),
             }
@@ -114,7 +144,14 @@ pub(crate) fn run(arguments: &[String]) -> Result<()> {
             // A larger value would not fit a datagram to the followers.
             Ok(Message::Increment(increment)) if length <= 1000 => node
                 .propose(now(), &serde_json::to_vec(&increment)?)
-                .map(|record| _ = waiting.insert(record, sender)),
+                .map(|record| _ = writers.insert(record, sender)),
+            Ok(Message::Read) => node
+                .read(now())
+                .map(|read| _ = readers.insert(read, sender)),
+            Ok(Message::Status) => {
+                send(&socket, sender, &Message::Joining(node.is_joining()))?;
+                continue;
+            }
             _ => Err(NodeError::InvalidPacket("it is no message for a node")),
         };
         match result {

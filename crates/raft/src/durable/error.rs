@@ -16,7 +16,7 @@ use crate::machine::{Fault, StartError};
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum NodeError {
-    /// Only the leader takes proposals. This is the leader, if one is known.
+    /// Only the leader takes proposals and reads. This is the leader, if one is known.
     #[error("this node is not the leader")]
     NotLeader(Option<BrokerId>),
     /// A value, a snapshot or the name of a quorum has more than this number of bytes.
@@ -25,9 +25,41 @@ pub enum NodeError {
     /// A packet was ignored for this reason.
     #[error("a packet is invalid: {0}")]
     InvalidPacket(&'static str),
-    /// The voters lack this node.
+    /// The voters lack the given node.
     #[error("node {0} is not one of the voters")]
     NotVoter(BrokerId),
+    /// [`join`](super::DurableNode::join) was called for the only voter of a quorum.
+    #[error(
+        "the only voter cannot be replaced, because no other node has its records. Open a backup, or create a new quorum"
+    )]
+    OnlyVoter,
+    /// [`open`](super::DurableNode::open) has found no log at this path. Nothing was created.
+    #[error(
+        "{} does not exist. Check the path and the mount. Call DurableNode::create for the first start of a new quorum, or \
+         DurableNode::join to replace a voter that has lost its directory",
+        .0.display()
+    )]
+    Missing(PathBuf),
+    /// [`create`](super::DurableNode::create) or [`join`](super::DurableNode::join) has found a log at this path. The file is
+    /// unchanged.
+    #[error(
+        "{} exists already. Call DurableNode::open to continue with it, or move it away before you replace the voter",
+        .0.display()
+    )]
+    Exists(PathBuf),
+    /// Another voter knows of votes or records of this node that the log at this path lacks. The log is refused from now on.
+    #[error(
+        "{} lacks votes or records that this node has acknowledged, so its directory was wiped or reverted. Move the directory \
+         away, and call DurableNode::join",
+        .0.display()
+    )]
+    Reverted(PathBuf),
+    /// The given node has another history, so one of the two may have commits that the other lacks. This node's log keeps them.
+    #[error(
+        "node {0} has another history than this node, because a voter has run with a wiped or reverted directory. This log may \
+         have the only copy of committed values. Save them, move the directory away, and call DurableNode::join"
+    )]
+    Diverged(BrokerId),
     /// The voters or the timeouts are invalid.
     #[error(transparent)]
     Start(#[from] StartError),
@@ -93,7 +125,7 @@ impl NodeError {
     pub(super) const fn is_fatal(&self) -> bool {
         !matches!(
             self,
-            Self::NotLeader(_) | Self::TooLarge(_) | Self::InvalidPacket(_)
+            Self::NotLeader(_) | Self::NotVoter(_) | Self::TooLarge(_) | Self::InvalidPacket(_)
         )
     }
 }

@@ -5,6 +5,7 @@
 //! L1  the header never claims more synced bytes than the disk has
 //! L2  a snapshot replaces the whole file, by a rename
 //! L3  only bytes after the synced ones are removed at a start
+//! L4  each vote, sync and snapshot makes a step of the lineage durable with it
 
 use std::{
     fs::{self, File, TryLockError},
@@ -17,11 +18,30 @@ use ottla_types::{BrokerId, LeaderEpoch, Offset, Saturate};
 
 use super::{
     NodeError,
-    format::{self, Content, Entry, Header, SEAL_BYTES, Unreadable},
+    format::{self, Content, Entry, Header, Parsed, Standing, Unreadable},
+    lineage::{Lineage, Mark, RunId, Witness},
+    random_id,
+    terms::Terms,
 };
 use crate::machine::{ElectionState, LogState, SnapshotId, StartError};
 
 pub(super) const FILE_NAME: &str = "raft.log";
+
+/// The call that starts a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Start {
+    Create,
+    Open,
+    Join,
+}
+
+/// The node that a file belongs to.
+#[derive(Clone, Debug)]
+pub(super) struct Owner<'a> {
+    pub(super) quorum: &'a str,
+    pub(super) local: BrokerId,
+    pub(super) voters: &'a [BrokerId],
+}
 
 #[derive(Debug)]
 pub(super) struct DiskLog {
@@ -31,77 +51,122 @@ pub(super) struct DiskLog {
     file: File,
     file_bytes: u64,
     content: Content,
+    /// The terms of the snapshot and of the records.
+    terms: Terms,
 }
 
 impl DiskLog {
-    pub(super) fn open(
-        dir: &Path,
-        quorum: &str,
-        local: BrokerId,
-        voters: &[BrokerId],
-    ) -> Result<Self, NodeError> {
+    pub(super) fn open(dir: &Path, owner: &Owner<'_>, start: Start) -> Result<Self, NodeError> {
         // The program may change its working directory.
         let dir = &path::absolute(dir).map_err(NodeError::io(dir))?;
-        let directory = create_directory(dir).and_then(|()| File::open(dir));
-        let directory = directory.map_err(NodeError::io(dir))?;
-        directory.try_lock().map_err(|error| match error {
-            TryLockError::WouldBlock => NodeError::InUse(dir.clone()),
-            TryLockError::Error(error) => NodeError::io(dir)(error),
-        })?;
         let path = dir.join(FILE_NAME);
-        let mut voters = voters.to_vec();
-        voters.sort_unstable();
-        let file = match File::options().read(true).write(true).open(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                write_whole(&directory, &path, &empty(quorum, local, &voters).encode())
-            }
-            opened => opened,
-        };
-        let file = file.map_err(NodeError::io(&path))?;
-        let (content, file_bytes) = read(&file, &path)?;
-        if (&*content.quorum, content.local, &content.voters) != (quorum, local, &voters) {
-            let Content {
-                quorum,
-                local,
-                voters,
-                ..
-            } = content;
-            return Err(NodeError::OtherNode {
-                path,
-                quorum,
-                local,
-                voters,
-            });
-        }
+        let directory = lock_directory(dir, start)?;
+        let file = open_file(&directory, &path, owner, start)?;
+        let parsed = read(&file, &path)?;
+        owner.check(&parsed.content, &path)?;
         let mut log = Self {
             directory,
             path,
             file,
-            file_bytes,
-            content,
+            file_bytes: parsed.length.saturate(),
+            content: parsed.content,
+            terms: Terms::default(),
         };
         log.state()?;
-        // A killed process may have created the directory without syncing its name.
+        log.index_terms();
+        log.clean_up(dir)?;
+        if parsed.version < format::VERSION {
+            log.content.header.witnesses = log.other_voters().map(Witness::new).collect();
+            log.rewrite()?;
+        }
+        log.begin_run()?;
+        Ok(log)
+    }
+
+    /// Completes or undoes the work of a killed process on the names in and of `dir`.
+    fn clean_up(&self, dir: &Path) -> Result<(), NodeError> {
         let parent = dir.join("..");
         File::open(&parent)
             .and_then(|it| it.sync_all())
             .map_err(NodeError::io(&parent))?;
-        let temporary = temporary_of(&log.path);
+        let temporary = temporary_of(&self.path);
         match fs::remove_file(&temporary) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            removed => removed.map_err(NodeError::io(&temporary))?,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            removed => removed.map_err(NodeError::io(&temporary)),
         }
-        log.write(|log| {
+    }
+
+    fn begin_run(&mut self) -> Result<(), NodeError> {
+        self.write(|log| {
             // The records and the rename of a killed process may be only in the page cache.
             log.file.set_len(log.file_bytes)?;
             log.file.sync_data()?;
-            log.directory.sync_all()?;
-            let header = &mut log.content.header;
-            header.start_count = header.start_count.wrapping_add(1);
-            log.mark_synced(log.file_bytes)?;
-            log.file.sync_data()
+            log.directory.sync_all()
         })?;
-        Ok(log)
+        let header = &mut self.content.header;
+        header.start_count = header.start_count.wrapping_add(1);
+        header.lineage.begin_run(RunId(random_id()));
+        // These records are now acknowledged, although a killed process may have made no step for them.
+        if std::mem::replace(&mut header.synced_bytes, self.file_bytes) < self.file_bytes {
+            header.lineage.step();
+        }
+        self.sync_header()
+    }
+
+    fn index_terms(&mut self) {
+        self.terms = self.unsealed_snapshot().0;
+        for (offset, entry) in (self.start().0..).zip(&self.content.entries) {
+            self.terms.append(Offset(offset), entry.term());
+        }
+    }
+
+    fn unsealed_snapshot(&self) -> (Terms, &[u8]) {
+        format::unseal_snapshot(&self.content.sealed_snapshot)
+            .expect("a snapshot is checked when it is read or received")
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub(super) const fn local(&self) -> BrokerId {
+        self.content.local
+    }
+
+    pub(super) fn voters(&self) -> &[BrokerId] {
+        &self.content.voters
+    }
+
+    pub(super) fn other_voters(&self) -> impl Iterator<Item = BrokerId> {
+        self.voters()
+            .iter()
+            .copied()
+            .filter(|it| *it != self.local())
+    }
+
+    pub(super) const fn terms(&self) -> &Terms {
+        &self.terms
+    }
+
+    pub(super) const fn standing(&self) -> Standing {
+        self.content.header.standing
+    }
+
+    pub(super) const fn lineage(&self) -> Lineage {
+        self.content.header.lineage
+    }
+
+    pub(super) const fn mark(&self) -> Mark {
+        self.content.header.lineage.current()
+    }
+
+    pub(super) fn witnesses(&self) -> &[Witness] {
+        &self.content.header.witnesses
+    }
+
+    /// The end of the records that are stored as committed.
+    pub(super) fn committed(&self) -> Offset {
+        Offset(self.content.header.committed.saturate()).max(self.start())
     }
 
     pub(super) fn quorum(&self) -> &str {
@@ -127,7 +192,7 @@ impl DiskLog {
     }
 
     pub(super) fn end(&self) -> Offset {
-        self.start().plus(self.content.entries.len().saturate())
+        self.content.end()
     }
 
     pub(super) fn last_epoch(&self) -> LeaderEpoch {
@@ -143,21 +208,52 @@ impl DiskLog {
     }
 
     pub(super) fn snapshot_state(&self) -> &[u8] {
-        let sealed = &self.content.sealed_state;
-        &sealed[..sealed.len() - SEAL_BYTES]
+        self.unsealed_snapshot().1
     }
 
-    /// The state with its checksum, if the stored snapshot is `id`.
+    /// The bytes of the stored snapshot, if it is `id`.
     pub(super) fn sealed_snapshot(&self, id: SnapshotId) -> Option<&[u8]> {
-        (id == self.content.snapshot).then_some(&self.content.sealed_state)
+        (id == self.content.snapshot).then_some(&self.content.sealed_snapshot)
     }
 
     pub(super) fn store_election(&mut self, election: ElectionState) -> Result<(), NodeError> {
         self.content.header.election = election;
-        self.write(|log| {
-            log.write_at(0, &log.content.header.encode())?;
-            log.file.sync_data()
-        })
+        self.content.header.lineage.step();
+        self.sync_header()
+    }
+
+    pub(super) fn set_standing(&mut self, standing: Standing) -> Result<(), NodeError> {
+        self.content.header.standing = standing;
+        self.sync_header()
+    }
+
+    /// Makes this directory the replacement of all earlier ones of its voter, up to `generation`.
+    pub(super) fn supersede(&mut self, generation: u32) -> Result<(), NodeError> {
+        self.content.header.lineage.supersede(generation);
+        self.sync_header()
+    }
+
+    /// Without `must_sync`, the witnesses survive a kill at once, and a power cut after the next sync.
+    pub(super) fn store_witnesses(
+        &mut self,
+        witnesses: Vec<Witness>,
+        must_sync: bool,
+    ) -> Result<(), NodeError> {
+        let before = std::mem::replace(&mut self.content.header.witnesses, witnesses);
+        match must_sync {
+            true => self.sync_header(),
+            false if before == self.witnesses() => Ok(()),
+            false => self.write(|log| log.write_header()),
+        }
+    }
+
+    /// Stores that the synced records before `end` are committed. This survives a kill at once, and a power cut after the next sync.
+    pub(super) fn store_committed(&mut self, end: Offset) -> Result<(), NodeError> {
+        if end <= self.committed() {
+            return Ok(());
+        }
+        self.content.header.committed = end.0.saturate();
+        self.write(|log| log.write_header())
     }
 
     pub(super) fn append(&mut self, entry: Entry) -> Result<(), NodeError> {
@@ -165,14 +261,16 @@ impl DiskLog {
         entry.encode(&mut bytes);
         self.write(|log| log.write_at(log.file_bytes, &bytes))?;
         self.file_bytes += bytes.len() as u64;
+        self.terms.append(self.content.end(), entry.term());
         self.content.entries.push(entry);
         Ok(())
     }
 
     pub(super) fn sync(&mut self) -> Result<(), NodeError> {
+        self.content.header.lineage.step();
+        self.sync_header()?;
         self.write(|log| {
-            log.file.sync_data()?;
-            // The mark becomes durable with the next sync. Until then, the older one is right too.
+            // The length becomes durable with the next sync. Until then, the older one is right too.
             log.mark_synced(log.file_bytes)
         })
     }
@@ -183,6 +281,7 @@ impl DiskLog {
         let removed_bytes: usize = removed.iter().map(Entry::stored_bytes).sum();
         let kept = self.content.entries.len() - removed.len();
         self.content.entries.truncate(kept);
+        self.terms.truncate(self.content.end());
         self.file_bytes -= removed_bytes as u64;
         self.write(|log| {
             log.mark_synced(log.content.header.synced_bytes.min(log.file_bytes))?;
@@ -196,13 +295,19 @@ impl DiskLog {
     pub(super) fn replace(
         &mut self,
         snapshot: SnapshotId,
-        sealed_state: Vec<u8>,
+        sealed: Vec<u8>,
         entries: Vec<Entry>,
     ) -> Result<(), NodeError> {
-        let content = &mut self.content;
-        (content.snapshot, content.sealed_state) = (snapshot, sealed_state);
-        content.entries = entries;
-        let bytes = content.encode();
+        self.content.snapshot = snapshot;
+        self.content.sealed_snapshot = sealed;
+        self.content.entries = entries;
+        self.index_terms();
+        self.rewrite()
+    }
+
+    fn rewrite(&mut self) -> Result<(), NodeError> {
+        self.content.header.lineage.step();
+        let bytes = self.content.encode();
         self.file = self.write(|log| write_whole(&log.directory, &log.path, &bytes))?;
         self.file_bytes = bytes.len() as u64;
         Ok(())
@@ -214,7 +319,16 @@ impl DiskLog {
 
     fn mark_synced(&mut self, bytes: u64) -> io::Result<()> {
         self.content.header.synced_bytes = bytes;
+        self.write_header()
+    }
+
+    fn write_header(&self) -> io::Result<()> {
         self.write_at(0, &self.content.header.encode())
+    }
+
+    /// Writes the header, and syncs the whole file.
+    fn sync_header(&mut self) -> Result<(), NodeError> {
+        self.write(|log| log.write_header().and_then(|()| log.file.sync_data()))
     }
 
     fn write_at(&self, position: u64, bytes: &[u8]) -> io::Result<()> {
@@ -224,28 +338,96 @@ impl DiskLog {
     }
 }
 
-fn empty(quorum: &str, local: BrokerId, voters: &[BrokerId]) -> Content {
-    Content {
-        header: Header::default(),
-        quorum: quorum.to_owned(),
-        local,
-        voters: voters.to_vec(),
-        snapshot: SnapshotId {
-            end_offset: Offset(0),
-            epoch: LeaderEpoch(0),
-        },
-        sealed_state: format::seal(&[]),
-        entries: Vec::new(),
+impl Owner<'_> {
+    fn sorted_voters(&self) -> Vec<BrokerId> {
+        let mut voters = self.voters.to_vec();
+        voters.sort_unstable();
+        voters
+    }
+
+    fn check(&self, content: &Content, path: &Path) -> Result<(), NodeError> {
+        if content.quorum == self.quorum
+            && content.local == self.local
+            && content.voters == self.sorted_voters()
+        {
+            return Ok(());
+        }
+        Err(NodeError::OtherNode {
+            path: path.to_owned(),
+            quorum: content.quorum.clone(),
+            local: content.local,
+            voters: content.voters.clone(),
+        })
+    }
+
+    fn empty_content(&self, start: Start) -> Content {
+        let voters = self.sorted_voters();
+        let others = voters.iter().copied().filter(|it| *it != self.local);
+        let mut header = Header {
+            witnesses: others.map(Witness::new).collect(),
+            ..Header::default()
+        };
+        if start == Start::Join {
+            header.standing = Standing::Joining;
+            header.lineage.supersede(0);
+        }
+        Content {
+            header,
+            quorum: self.quorum.to_owned(),
+            local: self.local,
+            voters,
+            snapshot: SnapshotId {
+                end_offset: Offset(0),
+                epoch: LeaderEpoch(0),
+            },
+            sealed_snapshot: format::seal_snapshot(&[], &[]),
+            entries: Vec::new(),
+        }
     }
 }
 
-fn read(mut file: &File, path: &Path) -> Result<(Content, u64), NodeError> {
+fn lock_directory(dir: &Path, start: Start) -> Result<File, NodeError> {
+    if start != Start::Open {
+        create_directory(dir).map_err(NodeError::io(dir))?;
+    }
+    let directory =
+        File::open(dir).map_err(|error| match error.kind() == io::ErrorKind::NotFound {
+            true => NodeError::Missing(dir.join(FILE_NAME)),
+            false => NodeError::io(dir)(error),
+        })?;
+    directory.try_lock().map_err(|error| match error {
+        TryLockError::WouldBlock => NodeError::InUse(dir.to_owned()),
+        TryLockError::Error(error) => NodeError::io(dir)(error),
+    })?;
+    Ok(directory)
+}
+
+fn open_file(
+    directory: &File,
+    path: &Path,
+    owner: &Owner<'_>,
+    start: Start,
+) -> Result<File, NodeError> {
+    let file = match File::options().read(true).write(true).open(path) {
+        Ok(_) if start != Start::Open => return Err(NodeError::Exists(path.to_owned())),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => match start {
+            Start::Open => return Err(NodeError::Missing(path.to_owned())),
+            Start::Create | Start::Join => {
+                write_whole(directory, path, &owner.empty_content(start).encode())
+            }
+        },
+        opened => opened,
+    };
+    file.map_err(NodeError::io(path))
+}
+
+fn read(mut file: &File, path: &Path) -> Result<Parsed, NodeError> {
     let mut bytes = Vec::new();
     let read = file.rewind().and_then(|()| file.read_to_end(&mut bytes));
     read.map_err(NodeError::io(path))?;
     let path = path.to_owned();
     match Content::parse(&bytes) {
-        Ok((content, length)) => Ok((content, length as u64)),
+        Ok(parsed) => Ok(parsed),
         Err(Unreadable::Version(version)) => Err(NodeError::UnknownVersion { path, version }),
         Err(Unreadable::DamagedAt(position)) => Err(NodeError::Damaged {
             path,

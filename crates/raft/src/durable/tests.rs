@@ -1,11 +1,15 @@
-//! Durable nodes in real directories, with a simulated clock and network.
+//! The calls and the file of a single node. The submodules test quorums.
+
+mod cluster;
+mod lost_directory;
+mod serving;
+mod simulation;
 
 use std::{fs, time::Duration};
 
-use ottla_types::SplitMix64;
 use tempfile::TempDir;
 
-use super::{format::HEADER_BYTES, log::FILE_NAME, *};
+use super::{log::FILE_NAME, *};
 
 const VOTERS: [BrokerId; 3] = [BrokerId(0), BrokerId(1), BrokerId(2)];
 const QUORUM: &str = "orders";
@@ -15,12 +19,16 @@ fn open_alone(dir: &TempDir) -> Result<DurableNode, NodeError> {
     DurableNode::open(dir, QUORUM, VOTERS[0], &VOTERS[..1], Timing::default(), NOW)
 }
 
+fn create_alone(dir: &TempDir) -> Result<DurableNode, NodeError> {
+    DurableNode::create(dir, QUORUM, VOTERS[0], &VOTERS[..1], Timing::default(), NOW)
+}
+
 /// The values and snapshots of all pending events.
 fn drain(node: &mut DurableNode) -> Vec<Vec<u8>> {
     let events = std::iter::from_fn(|| node.poll(NOW).unwrap());
     let data = events.filter_map(|event| match event {
         Event::Committed(_, data) | Event::Restore(data) => Some(data),
-        Event::Send(_) => None,
+        Event::Send(_) | Event::Readable(_) | Event::LeadershipLost(_) => None,
     });
     data.collect()
 }
@@ -28,7 +36,7 @@ fn drain(node: &mut DurableNode) -> Vec<Vec<u8>> {
 /// A directory with the snapshot "ab" and the record "c", and the bytes of its file.
 fn written() -> (TempDir, Vec<u8>) {
     let dir = tempfile::tempdir().unwrap();
-    let mut node = open_alone(&dir).unwrap();
+    let mut node = create_alone(&dir).unwrap();
     node.propose(NOW, b"a").unwrap();
     node.propose(NOW, b"b").unwrap();
     assert_eq!(drain(&mut node), [b"a", b"b"]);
@@ -55,10 +63,9 @@ fn a_restart_returns_the_snapshot_and_the_later_records_without_an_unfinished_wr
 fn any_changed_or_missing_byte_is_refused_and_the_file_is_kept() {
     let (dir, bytes) = written();
     let path = dir.path().join(FILE_NAME);
-    assert!(bytes.len() > HEADER_BYTES);
     for position in 0..bytes.len() {
         let mut changed = bytes.clone();
-        changed[position] ^= 1;
+        changed[position] ^= 2;
         for damaged in [&changed, &bytes[..position]] {
             fs::write(&path, damaged).unwrap();
             let error = open_alone(&dir).unwrap_err();
@@ -91,7 +98,8 @@ fn wrong_use_is_refused() {
         open(VOTERS[0], &[VOTERS[0]; 2]),
         Err(NodeError::Start(_))
     ));
-    let mut node = open(VOTERS[0], &VOTERS).unwrap();
+    let mut node =
+        DurableNode::create(&dir, QUORUM, VOTERS[0], &VOTERS, Timing::default(), NOW).unwrap();
     assert!(matches!(open(VOTERS[0], &VOTERS), Err(NodeError::InUse(_))));
 
     assert!(matches!(
@@ -104,20 +112,24 @@ fn wrong_use_is_refused() {
         Err(NodeError::TooLarge(_))
     ));
     let Ok(Some(Event::Send(own))) = node.poll(NOW) else {
-        panic!("it asks nobody for the leader");
+        panic!("it greets nobody");
     };
     let foreign = Packet {
         from: BrokerId(7),
         to: VOTERS[0],
         ..own.clone()
     };
-    for packet in [own, foreign] {
+    let twin = Packet {
+        to: VOTERS[0],
+        ..own.clone()
+    };
+    for packet in [own, foreign, twin] {
         assert!(matches!(
             node.receive(NOW, packet),
             Err(NodeError::InvalidPacket(_))
         ));
     }
-    assert_eq!(node.poll(NOW).unwrap(), None);
+    assert!(drain(&mut node).is_empty());
 
     drop(node);
     assert!(matches!(
@@ -157,18 +169,22 @@ fn a_failed_write_stops_the_node() {
 #[test]
 fn the_directory_and_the_packets_of_another_quorum_are_refused() {
     let dir = tempfile::tempdir().unwrap();
-    let open = |quorum, id: BrokerId| {
-        let dir = dir.path().join(id.to_string());
-        DurableNode::open(dir, quorum, id, &VOTERS, Timing::default(), NOW)
+    let dir_of = |id: BrokerId| dir.path().join(id.to_string());
+    let create =
+        |quorum, id| DurableNode::create(dir_of(id), quorum, id, &VOTERS, Timing::default(), NOW);
+    let Ok(Some(Event::Send(packet))) = create("earlier", VOTERS[0]).unwrap().poll(NOW) else {
+        panic!("it greets nobody");
     };
-    let Ok(Some(Event::Send(packet))) = open("earlier", VOTERS[0]).unwrap().poll(NOW) else {
-        panic!("it asks nobody for the leader");
-    };
-    assert!(matches!(
-        open(QUORUM, VOTERS[0]),
-        Err(NodeError::OtherNode { .. })
-    ));
-    let mut node = open(QUORUM, packet.to()).unwrap();
+    let opened = DurableNode::open(
+        dir_of(VOTERS[0]),
+        QUORUM,
+        VOTERS[0],
+        &VOTERS,
+        Timing::default(),
+        NOW,
+    );
+    assert!(matches!(opened, Err(NodeError::OtherNode { .. })));
+    let mut node = create(QUORUM, packet.to()).unwrap();
     assert!(matches!(
         node.receive(NOW, packet),
         Err(NodeError::InvalidPacket(_))
@@ -196,110 +212,64 @@ fn timeouts_that_would_overflow_are_refused() {
     }
 }
 
-/// Three nodes whose state is all their values in a row.
-struct Cluster {
-    dir: TempDir,
-    now: Mono,
-    random: SplitMix64,
-    nodes: [Option<(DurableNode, Vec<u8>)>; 3],
-    packets: Vec<(Mono, Packet)>,
-    /// The longest state that a node has had. Every other one is a prefix of it.
-    longest: Vec<u8>,
-    restore_count: usize,
-}
-
-impl Cluster {
-    fn start_all(&mut self) {
-        for (node, id) in self.nodes.iter_mut().zip(VOTERS) {
-            let dir = self.dir.path().join(id.to_string());
-            let open = || DurableNode::open(dir, QUORUM, id, &VOTERS, Timing::default(), self.now);
-            node.get_or_insert_with(|| (open().unwrap(), Vec::new()));
-        }
+#[test]
+fn open_refuses_a_missing_log_and_creates_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    for path in [dir.path(), &dir.path().join("unmounted")] {
+        let error = DurableNode::open(path, QUORUM, VOTERS[0], &VOTERS, Timing::default(), NOW)
+            .unwrap_err();
+        assert!(matches!(error, NodeError::Missing(_)));
+        let text = error.to_string();
+        assert!(text.contains("DurableNode::create") && text.contains("DurableNode::join"));
     }
-
-    fn run(&mut self, ms: u64) {
-        for _ in 0..ms / 10 {
-            self.now = self.now + Duration::from_millis(10);
-            let now = self.now;
-            for (_, packet) in self.packets.extract_if(.., |it| it.0 <= now) {
-                let index: usize = packet.to().0.saturate();
-                if let Some((node, _)) = &mut self.nodes[index] {
-                    node.receive(now, packet).unwrap();
-                }
-            }
-            for (node, state) in self.nodes.iter_mut().flatten() {
-                while let Some(event) = node.poll(now).unwrap() {
-                    match event {
-                        Event::Send(packet) => {
-                            for longest_ms in [40, 20_000] {
-                                let delay = Duration::from_millis(self.random.below(longest_ms));
-                                self.packets.push((now + delay, packet.clone()));
-                            }
-                            continue;
-                        }
-                        Event::Restore(restored) => {
-                            self.restore_count += usize::from(!state.is_empty());
-                            *state = restored;
-                        }
-                        Event::Committed(_, value) => state.extend(value),
-                    }
-                    assert!(self.longest.starts_with(state) || state.starts_with(&self.longest));
-                    if state.len() > self.longest.len() {
-                        self.longest.clone_from(state);
-                    }
-                }
-            }
-        }
-    }
-
-    /// Proposes a value on the leader, if there is one. Three values fill more than a packet.
-    fn propose(&mut self) {
-        let value = self.random.next().to_be_bytes().repeat(400);
-        for (node, _) in self.nodes.iter_mut().flatten() {
-            let result = node.propose(self.now, &value);
-            assert!(matches!(result, Ok(_) | Err(NodeError::NotLeader(_))));
-        }
-    }
+    assert_eq!(fs::read_dir(&dir).unwrap().count(), 0);
 }
 
 #[test]
-fn committed_values_survive_30_kills_with_late_and_repeated_packets() {
-    let mut cluster = Cluster {
-        dir: tempfile::tempdir().unwrap(),
-        now: NOW,
-        random: SplitMix64::new(1),
-        nodes: [None, None, None],
-        packets: Vec::new(),
-        longest: Vec::new(),
-        restore_count: 0,
-    };
-    for round in 0..30 {
-        cluster.start_all();
-        cluster.run(4000);
-        // A leader that is killed now has a record that the others lack.
-        cluster.propose();
-        cluster.nodes[round % 3] = None;
-        cluster.run(4000);
-        cluster.propose();
-        cluster.run(300);
-        if round % 4 == 3 {
-            for (node, state) in cluster.nodes.iter_mut().flatten() {
-                node.snapshot(cluster.now, state).unwrap();
-            }
-        }
+fn create_and_join_refuse_an_existing_log_and_keep_it() {
+    let (dir, bytes) = written();
+    let join = |voters| DurableNode::join(&dir, QUORUM, VOTERS[0], voters, Timing::default(), NOW);
+    assert!(matches!(create_alone(&dir), Err(NodeError::Exists(_))));
+    assert!(matches!(join(&VOTERS), Err(NodeError::Exists(_))));
+    assert!(matches!(join(&VOTERS[..1]), Err(NodeError::OnlyVoter)));
+    assert_eq!(fs::read(dir.path().join(FILE_NAME)).unwrap(), bytes);
+}
+
+#[test]
+fn a_quorum_continues_from_logs_of_version_0() {
+    let mut cluster = cluster::Cluster::running(3);
+    cluster.snapshot(0);
+    cluster.commit(b"old");
+    cluster.settle();
+    cluster.in_flight.clear();
+    for index in 0..3 {
+        let old = as_version_0(&cluster.back_up(index));
+        cluster.revert(index, &old);
+        cluster.start(index, Start::Open);
     }
-    cluster.start_all();
-    cluster.run(20_000);
-    assert!(cluster.longest.len() >= 20 * 3200);
-    assert!(
-        cluster.restore_count > 0,
-        "no follower has installed a snapshot"
-    );
-    assert!(
-        cluster
-            .nodes
-            .iter()
-            .flatten()
-            .all(|it| it.1 == cluster.longest)
-    );
+    cluster.commit(b"new");
+    cluster.replace(1);
+    cluster.settle();
+    assert!(cluster.members.iter().all(|it| it.state == b"baseoldnew"));
+}
+
+/// Encodes the content of `file` as Ottla 0.1.3 would have.
+fn as_version_0(file: &[u8]) -> Vec<u8> {
+    let content = format::Content::parse(file).unwrap().content;
+    let mut header = file[12..52].to_vec();
+    header[..8].fill(0);
+    let mut old = [&b"RAFT-LOG\0\0\0\0"[..], &format::seal(&header)].concat();
+    // The frames with the voters and with the name follow the header and two cells, and are the same in both versions.
+    old.extend(&file[640..][..36 + 8 + QUORUM.len()]);
+    let state = format::seal(format::unseal_snapshot(&content.sealed_snapshot).unwrap().1);
+    old.extend(u32::try_from(state.len()).unwrap().to_be_bytes());
+    old.extend(state);
+    for entry in content.entries {
+        Entry {
+            term_id: 0,
+            ..entry
+        }
+        .encode(&mut old);
+    }
+    old
 }

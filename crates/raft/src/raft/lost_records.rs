@@ -1,6 +1,6 @@
 //! A node whose log has lost records that it may have acknowledged (Q8).
 
-use ottla_types::Offset;
+use ottla_types::{BrokerId, Offset};
 
 use super::Raft;
 use crate::{
@@ -8,7 +8,7 @@ use crate::{
     log::{EpochEnd, LogState, LogView},
     message::{Response, VoteRequest},
     replica::{ReplicaKey, VoterHistory},
-    role::Role,
+    role::{Ballot, Role},
 };
 
 /// The records that a log has lost.
@@ -85,6 +85,27 @@ impl Raft {
         }
         self.lost = lost;
         self.proceed();
+    }
+
+    /// Declares that the records before `end` were known to be committed before this start, so that Q6 covers them.
+    pub(crate) fn restore_high_watermark(&mut self, end: Offset) {
+        self.high_watermark = self
+            .high_watermark
+            .max(Some(end).filter(|it| *it > Offset(0)));
+    }
+
+    /// Stops counting the vote and the acknowledged records of a voter whose log is lost.
+    pub(crate) fn forget_promises_of(&mut self, voter: BrokerId) {
+        match &mut self.role {
+            Role::Prospective(election) | Role::Candidate(election) => {
+                election.record(voter, Ballot::Unanswered);
+            }
+            Role::Leader(leader) => {
+                let replicas = leader.progress.iter_mut().filter(|it| it.0.id == voter);
+                replicas.for_each(|(_, progress)| progress.end = Offset(0));
+            }
+            Role::Unattached(_) | Role::Follower(_) | Role::Resigned(_) => {}
+        }
     }
 
     /// Whether a candidate may lack committed records that this node has lost.
