@@ -217,6 +217,7 @@ for file in fuzz/layers/*/*.rs; do
   step "fuzz-$target" 5 cargo xtask fuzz "$target" -max_total_time=60 -seed="$SEED"
 done
 needs=
+step raft-simulation 30 env OTTLA_TEST_ALL_CASES=1 cargo test --profile crash -p ottla-raft --lib durable::tests::simulation
 step soak-checker 2 env PYTHONPATH=interop python3 -m unittest lab.soak.test_checks
 step lint-peers 15 cargo clippy --locked --manifest-path benches/peers/Cargo.toml --all-targets -- -D warnings
 step features 30 check_features
