@@ -65,11 +65,7 @@ impl<'a> Simulation<'a> {
         match self.pick(16) {
             0 | 1 if !self.witnesses.contains(&index) => self.cluster.kill(index),
             2..=4 => self.restart_all(),
-            5 => {
-                self.cluster.isolate(index);
-                // The isolated node will not know what these copies lack.
-                self.backups[other] = self.cluster.back_up(other);
-            }
+            5 => self.cluster.isolate(index),
             6 => self.cluster.network.cuts.extend([(index, other)]),
             7 | 8 => self.cluster.network.cuts.clear(),
             9 | 10 => self.backups[index] = self.cluster.back_up(index),
@@ -81,15 +77,24 @@ impl<'a> Simulation<'a> {
                     .resign(now, Some(id_of(other)))
                     .unwrap();
             }
-            13..=15 if self.victim.is_none() && !self.has_errors() => self.lose_directory(index),
+            13 | 14 if self.may_lose_directory() => self.lose_directory(index),
+            15 if self.may_lose_directory() => self.revert_behind_the_back_of(other, index),
             _ => {}
         }
         let longest = [3, 30, 120][self.pick(3)];
-        for _ in 0..self.pick(longest) {
+        self.run_up_to(longest);
+    }
+
+    fn run_up_to(&mut self, tick_count: usize) {
+        for _ in 0..self.pick(tick_count) {
             self.use_leaders();
             self.cluster.tick();
             self.tend_victim();
         }
+    }
+
+    fn may_lose_directory(&self) -> bool {
+        self.victim.is_none() && !self.has_errors()
     }
 
     fn has_errors(&self) -> bool {
@@ -122,20 +127,38 @@ impl<'a> Simulation<'a> {
 
     fn lose_directory(&mut self, victim: usize) {
         self.victim = Some(victim);
-        match self.pick(4) {
+        match self.pick(3) {
             0 => {
                 self.totals.replacements += 1;
-                return self.cluster.replace(victim);
+                self.cluster.replace(victim);
             }
             1 => {
                 self.cluster.wipe(victim);
-                self.cluster.start(victim, Start::Create);
+                self.start_wrongly(victim, Start::Create);
             }
-            _ => {
-                self.cluster.revert(victim, &self.backups[victim]);
-                self.cluster.start(victim, Start::Open);
-            }
+            _ => self.revert(victim),
         }
+    }
+
+    /// Reverts `victim` to a copy of which `unaware` cannot know that it is old.
+    fn revert_behind_the_back_of(&mut self, unaware: usize, victim: usize) {
+        self.cluster.network.cuts.clear();
+        self.restart_all();
+        self.run_up_to(100);
+        self.cluster.isolate(unaware);
+        self.backups[victim] = self.cluster.back_up(victim);
+        self.run_up_to(60);
+        self.revert(victim);
+    }
+
+    fn revert(&mut self, victim: usize) {
+        self.victim = Some(victim);
+        self.cluster.revert(victim, &self.backups[victim]);
+        self.start_wrongly(victim, Start::Open);
+    }
+
+    fn start_wrongly(&mut self, victim: usize, start: Start) {
+        self.cluster.start(victim, start);
         let knowing = self.nodes_that_know_better(victim);
         if self.pick(2) == 0 {
             // This is the worst case: the victim can form a majority only with nodes that suspect nothing.
