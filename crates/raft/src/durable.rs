@@ -114,8 +114,9 @@ pub enum Event {
 ///
 /// 1. A node is started with `open` on an older copy, or with `create` on a wiped directory. Every node that knows better stays
 ///    silent during the wait, and the node then forms a majority with nodes that lack the commit. This cannot be told from an
-///    ordinary start during an outage. When a node that knows returns, the reverted node stops. Of two nodes with different
-///    commits, the one with the older history stops with [`NodeError::Diverged`], and keeps its records.
+///    ordinary start during an outage. When a node that knows returns, the reverted node stops, unless it has started 15
+///    more times since. Of two nodes with different commits, the one with the older history stops with
+///    [`NodeError::Diverged`], and keeps its records.
 /// 2. As in case 1, but the nodes that knew have had a power cut. They sync their knowledge of the others and of commits only with
 ///    their next record or vote, so the latest commit can be lost without an error.
 /// 3. All directories that have the commit are lost or reverted, for example that of the only voter.

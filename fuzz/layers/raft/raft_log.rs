@@ -51,7 +51,10 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
             assert!(unseal_snapshot(&parsed.content.sealed_snapshot).is_some());
             let encoded = parsed.content.encode();
             let again = Content::parse(&encoded).unwrap();
-            assert_eq!((again.content, again.length), (parsed.content, encoded.len()));
+            assert_eq!(
+                (again.content, again.length),
+                (parsed.content, encoded.len())
+            );
         }
     }
 });
