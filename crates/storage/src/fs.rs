@@ -249,7 +249,7 @@ pub trait FileSystem: Debug + Send + Sync {
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Lock>>;
 
     /// Keeps other processes from locking `directory`, or a broker's log directory above it, until the result is dropped.
-    /// Returns `None` if no other process can reach the files. A wrapper should forward this call.
+    /// Returns `None` if that needs no further lock. A wrapper should forward this call.
     ///
     /// # Errors
     /// `ResourceBusy` if another process has such a lock.

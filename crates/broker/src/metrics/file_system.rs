@@ -264,6 +264,10 @@ impl FileSystem for TimedFileSystem {
         self.inner.lock(path)
     }
 
+    fn claim(&self, directory: &Path) -> io::Result<Option<Box<dyn Lock>>> {
+        self.inner.claim(directory)
+    }
+
     fn space(&self, path: &Path) -> io::Result<Option<(u64, u64)>> {
         self.inner.space(path)
     }

@@ -26,8 +26,17 @@ pub const META_PROPERTIES: &str = "meta.properties";
 /// The device and inode of a lock file.
 type FileId = (u64, u64);
 
+/// The reason for which this process has taken a lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// The holder has the whole directory.
+    Own,
+    /// Logs in the directory keep other processes out.
+    Claim,
+}
+
 /// The lock files that this process holds, each with its absolute directory. It is never locked during a system call.
-static HELD: RwLock<Vec<(FileId, PathBuf)>> = RwLock::new(Vec::new());
+static HELD: RwLock<Vec<(FileId, PathBuf, Purpose)>> = RwLock::new(Vec::new());
 
 /// The locks that the logs of this process share.
 static CLAIMED: Mutex<Vec<Weak<HeldLock>>> = Mutex::new(Vec::new());
@@ -59,7 +68,7 @@ impl Lock for Vec<Arc<HeldLock>> {}
 
 impl HeldLock {
     /// Locks a file, which is created if necessary. Fails with `WouldBlock` if it is locked.
-    pub(super) fn acquire(path: &Path) -> io::Result<Self> {
+    pub(super) fn acquire(path: &Path, purpose: Purpose) -> io::Result<Self> {
         let mut options = fs::OpenOptions::new();
         options.read(true).write(true).create(true).truncate(false);
         let directory = path::absolute(parent(path))?;
@@ -70,7 +79,7 @@ impl HeldLock {
             let id = id_of(&lock.file().metadata()?);
             match fs::metadata(path) {
                 Ok(named) if id_of(&named) == id => {
-                    HELD.write().push((id, directory));
+                    HELD.write().push((id, directory, purpose));
                     let lock = Some(lock);
                     return Ok(Self { id, lock });
                 }
@@ -109,12 +118,20 @@ pub(super) fn parent(path: &Path) -> &Path {
 
 /// Fails with `ResourceBusy` if another process holds a lock that covers `directory`.
 pub(super) fn check(directory: &Path) -> io::Result<()> {
-    let directory = &path::absolute(directory)?;
-    let is_below = |own: &Path| directory.strip_prefix(own).is_ok_and(|it| !goes_up(it));
-    if HELD.read().iter().any(|it| is_below(&it.1)) {
-        return Ok(());
+    match is_in_own_directory(directory)? {
+        true => Ok(()),
+        false => check_each(&covering(directory)?),
     }
-    check_each(&covering(directory)?)
+}
+
+/// The usual case of a broker, which needs no look at the disk.
+fn is_in_own_directory(directory: &Path) -> io::Result<bool> {
+    let directory = path::absolute(directory)?;
+    let is_below = |own: &Path| directory.strip_prefix(own).is_ok_and(|it| !goes_up(it));
+    Ok(HELD
+        .read()
+        .iter()
+        .any(|it| it.2 == Purpose::Own && is_below(&it.1)))
 }
 
 /// Like [`check`], but ignores the lock of the directory itself.
@@ -138,6 +155,9 @@ fn check_each(directories: &[PathBuf]) -> io::Result<()> {
 
 /// Takes the locks that cover `directory`, except those that this process has taken for itself.
 pub(super) fn claim(directory: &Path) -> io::Result<Vec<Arc<HeldLock>>> {
+    if is_in_own_directory(directory)? {
+        return Ok(Vec::new());
+    }
     let mut claimed = CLAIMED.lock();
     claimed.retain(|it| it.strong_count() > 0);
     let mut locks = Vec::new();
@@ -148,10 +168,11 @@ pub(super) fn claim(directory: &Path) -> io::Result<Vec<Arc<HeldLock>>> {
         if let Some(lock) = shared.find(|it| Some(it.id) == id) {
             locks.push(lock);
         } else if !id.is_some_and(is_own) {
-            let lock = HeldLock::acquire(&path).map_err(|error| match error.kind() {
-                io::ErrorKind::WouldBlock => in_use(&directory),
-                _ => error,
-            });
+            let lock =
+                HeldLock::acquire(&path, Purpose::Claim).map_err(|error| match error.kind() {
+                    io::ErrorKind::WouldBlock => in_use(&directory),
+                    _ => error,
+                });
             let lock = Arc::new(lock?);
             claimed.push(Arc::downgrade(&lock));
             locks.push(lock);

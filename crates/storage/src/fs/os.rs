@@ -178,11 +178,16 @@ impl FileSystem for OsFileSystem {
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Lock>> {
         held::check_above(held::parent(path))?;
-        Ok(Box::new(HeldLock::acquire(path)?))
+        Ok(Box::new(HeldLock::acquire(path, held::Purpose::Own)?))
     }
 
     fn claim(&self, directory: &Path) -> io::Result<Option<Box<dyn Lock>>> {
-        Ok(Some(Box::new(held::claim(directory)?)))
+        let locks = held::claim(directory)?;
+        Ok(if locks.is_empty() {
+            None
+        } else {
+            Some(Box::new(locks))
+        })
     }
 }
 

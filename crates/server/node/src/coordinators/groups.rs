@@ -12,7 +12,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_groups::broker::{DeletedTopics as _, Hosted as _};
+use ottla_groups::broker::Hosted as _;
 use ottla_groups::{
     Call, Coordinator, GroupCounts, GroupReply, GroupRequest, Output, RegexJob, RegexMatches,
     ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult, TopicFilter, Topics,
