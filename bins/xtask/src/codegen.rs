@@ -288,9 +288,15 @@ impl Gen<'_> {
         let is_api = matches!(self.message.kind.as_str(), "request" | "response");
         let accepted = (is_api && item.name == self.message.name).then_some(self.message.versions);
         let more = accepted.map_or("", |_| ", or this type has no such version");
+        // The loop over an array then builds each element in its place.
+        let inline = if item.name == self.message.name {
+            ""
+        } else {
+            "    #[inline]\n"
+        };
         emitln!(
             self.out,
-            "    ///\n    /// # Errors\n    /// {errors}{more}.\n    {signature} {{"
+            "    ///\n    /// # Errors\n    /// {errors}{more}.\n{inline}    {signature} {{"
         );
         if let Some(Versions { first, last }) = accepted {
             emitln!(

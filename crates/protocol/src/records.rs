@@ -65,6 +65,7 @@ impl<'a> Records<'a> {
     }
 
     /// The same bytes, copied so that they borrow nothing.
+    #[inline]
     #[must_use]
     pub fn into_owned(self) -> Records<'static> {
         match self {

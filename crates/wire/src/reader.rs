@@ -1,4 +1,7 @@
 //! Decodes primitive types, within the bounds of the input and of a memory budget.
+//!
+//! Optimized builds always inline the readers of arrays and lengths. Otherwise their large results are copied through memory, which
+//! takes longer than the decoding.
 
 use std::borrow::Cow;
 
@@ -228,7 +231,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// - [`DecodeErrorKind::Truncated`] if `count` is larger than the number of bytes that remain.
     /// - [`DecodeErrorKind::BudgetExceeded`] if the elements need more memory than the budget has.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn reserve<T>(&mut self, count: usize) -> Result<Vec<T>, DecodeError> {
         if count > self.rest.len() {
             return Err(self.truncated("array", count));
@@ -348,7 +351,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a length in compact form; `None` for null.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn compact_len(&mut self, what: &'static str) -> Result<Option<usize>, DecodeError> {
         let raw = self.uvarint()?;
         let Some(length) = raw.checked_sub(1) else {
@@ -378,7 +381,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn block_len(&mut self, what: &'static str, form: Form) -> Result<Option<usize>, DecodeError> {
         match form {
             Form::Compact => self.compact_len(what),
@@ -387,7 +390,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn not_null<T>(&self, what: &'static str, value: Option<T>) -> Result<T, DecodeError> {
         value.ok_or_else(|| self.error(what, DecodeErrorKind::UnexpectedNull))
     }
@@ -416,7 +419,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a byte array or null, whose length has the given form.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn nullable_bytes_as(&mut self, form: Form) -> Result<Option<&'a [u8]>, DecodeError> {
         match self.block_len("bytes", form)? {
             Some(length) => self.take_for("bytes", length).map(Some),
@@ -432,13 +435,13 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads the number of elements that an array has, in the given form; `None` for a null array.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn nullable_array_len_as(&mut self, form: Form) -> Result<Option<usize>, DecodeError> {
         self.block_len("array", form)
     }
 
     /// Reads the number of elements that an array has, in the given form.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn array_len_as(&mut self, form: Form) -> Result<usize, DecodeError> {
         let count = self.nullable_array_len_as(form)?;
         self.not_null("array", count)
@@ -519,11 +522,11 @@ impl<'a> Reader<'a> {
 #[allow(clippy::missing_errors_doc, reason = "said once for the block")]
 impl<'a> Reader<'a> {
     /// Reads an array of primitive values, or null.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn nullable_array_of<T>(
         &mut self,
         form: Form,
-        read: fn(&mut Self) -> Result<T, DecodeError>,
+        read: impl Fn(&mut Self) -> Result<T, DecodeError>,
     ) -> Result<Option<Vec<T>>, DecodeError> {
         let Some(count) = self.nullable_array_len_as(form)? else {
             return Ok(None);
@@ -536,11 +539,11 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads an array of primitive values.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn array_of<T>(
         &mut self,
         form: Form,
-        read: fn(&mut Self) -> Result<T, DecodeError>,
+        read: impl Fn(&mut Self) -> Result<T, DecodeError>,
     ) -> Result<Vec<T>, DecodeError> {
         let items = self.nullable_array_of(form, read)?;
         self.not_null("array", items)
@@ -564,11 +567,12 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads an array of structs in the given version of their message, or null.
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn nullable_array<T>(
         &mut self,
         form: Form,
         version: i16,
-        read: fn(&mut Self, i16) -> Result<T, DecodeError>,
+        read: impl Fn(&mut Self, i16) -> Result<T, DecodeError>,
     ) -> Result<Option<Vec<T>>, DecodeError> {
         let Some(count) = self.nullable_array_len_as(form)? else {
             return Ok(None);
@@ -581,11 +585,12 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads an array of structs in the given version of their message.
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn array<T>(
         &mut self,
         form: Form,
         version: i16,
-        read: fn(&mut Self, i16) -> Result<T, DecodeError>,
+        read: impl Fn(&mut Self, i16) -> Result<T, DecodeError>,
     ) -> Result<Vec<T>, DecodeError> {
         let items = self.nullable_array(form, version, read)?;
         self.not_null("array", items)

@@ -97,6 +97,7 @@ impl<'a> UnknownTags<'a> {
     }
 
     /// Writes a whole section that holds only these fields.
+    #[inline]
     pub fn encode(&self, w: &mut Writer) {
         if self.is_empty() {
             w.uvarint(0);

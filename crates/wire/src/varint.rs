@@ -28,6 +28,7 @@ pub fn read_u32(bytes: &mut &[u8]) -> Result<u32, DecodeErrorKind> {
     read_u32_slow(bytes)
 }
 
+#[inline]
 fn read_u32_slow(bytes: &mut &[u8]) -> Result<u32, DecodeErrorKind> {
     let mut value = 0u32;
     for (index, &byte) in bytes.iter().take(MAX_LEN_32).enumerate() {

@@ -369,12 +369,12 @@ impl Writer {
     }
 
     /// Writes an array of primitive values. `write` writes one of them.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn array_of<T: Copy>(
         &mut self,
         form: Form,
         items: &[T],
-        write: fn(&mut Self, T),
+        write: impl Fn(&mut Self, T),
     ) -> Result<(), EncodeError> {
         self.array_len_as(form, items.len())?;
         for item in items {
@@ -394,12 +394,13 @@ impl Writer {
 
     /// Writes an array of structs in the given version of their message. `write` writes one of
     /// them.
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn array<T>(
         &mut self,
         form: Form,
         items: &[T],
         version: i16,
-        write: fn(&T, &mut Self, i16) -> Result<(), EncodeError>,
+        write: impl Fn(&T, &mut Self, i16) -> Result<(), EncodeError>,
     ) -> Result<(), EncodeError> {
         self.array_len_as(form, items.len())?;
         for item in items {

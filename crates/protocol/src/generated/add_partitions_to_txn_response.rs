@@ -172,6 +172,7 @@ impl<'a> AddPartitionsToTxnResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
         Ok(Self {
@@ -185,6 +186,7 @@ impl<'a> AddPartitionsToTxnResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 3);
         if version >= 4 { w.string_as(form, &self.transactional_id)?; } else if !self.transactional_id.is_empty() {
@@ -241,6 +243,7 @@ impl<'a> AddPartitionsToTxnTopicResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
         Ok(Self {
@@ -254,6 +257,7 @@ impl<'a> AddPartitionsToTxnTopicResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 3);
         w.string_as(form, &self.name)?;
@@ -306,6 +310,7 @@ impl<'a> AddPartitionsToTxnPartitionResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
         Ok(Self {
@@ -319,6 +324,7 @@ impl<'a> AddPartitionsToTxnPartitionResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 3);
         w.i32(self.partition_index);

@@ -121,6 +121,7 @@ impl<'a> EntryData<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
         Ok(Self {
@@ -134,6 +135,7 @@ impl<'a> EntryData<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 1);
         w.array(form, &self.entity, version, EntityData::encode)?;
@@ -186,6 +188,7 @@ impl<'a> EntityData<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
         Ok(Self {
@@ -199,6 +202,7 @@ impl<'a> EntityData<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 1);
         w.string_as(form, &self.entity_type)?;
@@ -256,6 +260,7 @@ impl<'a> OpData<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
         Ok(Self {
@@ -270,6 +275,7 @@ impl<'a> OpData<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 1);
         w.string_as(form, &self.key)?;

@@ -130,6 +130,7 @@ impl<'a> AlterConfigsResource<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
         Ok(Self {
@@ -144,6 +145,7 @@ impl<'a> AlterConfigsResource<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 2);
         w.i8(self.resource_type);
@@ -198,6 +200,7 @@ impl<'a> AlterableConfig<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
         Ok(Self {
@@ -211,6 +214,7 @@ impl<'a> AlterableConfig<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 2);
         w.string_as(form, &self.name)?;

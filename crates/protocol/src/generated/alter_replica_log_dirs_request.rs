@@ -117,6 +117,7 @@ impl<'a> AlterReplicaLogDir<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
         Ok(Self {
@@ -130,6 +131,7 @@ impl<'a> AlterReplicaLogDir<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 2);
         w.string_as(form, &self.path)?;
@@ -182,6 +184,7 @@ impl<'a> AlterReplicaLogDirTopic<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
         Ok(Self {
@@ -195,6 +198,7 @@ impl<'a> AlterReplicaLogDirTopic<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 2);
         w.string_as(form, &self.name)?;

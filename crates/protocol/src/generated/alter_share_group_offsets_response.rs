@@ -159,6 +159,7 @@ impl<'a> AlterShareGroupOffsetsResponseTopic<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -173,6 +174,7 @@ impl<'a> AlterShareGroupOffsetsResponseTopic<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.string_as(form, &self.topic_name)?;
@@ -232,6 +234,7 @@ impl<'a> AlterShareGroupOffsetsResponsePartition<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -246,6 +249,7 @@ impl<'a> AlterShareGroupOffsetsResponsePartition<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.i32(self.partition_index);

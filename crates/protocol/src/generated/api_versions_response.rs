@@ -213,6 +213,7 @@ impl<'a> ApiVersion<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
         Ok(Self {
@@ -227,6 +228,7 @@ impl<'a> ApiVersion<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 3);
         w.i16(self.api_key);
@@ -286,6 +288,7 @@ impl<'a> SupportedFeatureKey<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
         Ok(Self {
@@ -300,6 +303,7 @@ impl<'a> SupportedFeatureKey<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 3);
         if version >= 3 { w.string_as(form, &self.name)?; } else if !self.name.is_empty() {
@@ -365,6 +369,7 @@ impl<'a> FinalizedFeatureKey<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
         Ok(Self {
@@ -379,6 +384,7 @@ impl<'a> FinalizedFeatureKey<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 3);
         if version >= 3 { w.string_as(form, &self.name)?; } else if !self.name.is_empty() {

@@ -118,6 +118,7 @@ impl<'a> TopicPartition<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
         Ok(Self {
@@ -130,6 +131,7 @@ impl<'a> TopicPartition<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 32767);
         if version >= 1 { w.string_as(form, &self.topic)?; } else if !self.topic.is_empty() {

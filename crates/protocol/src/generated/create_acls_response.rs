@@ -131,6 +131,7 @@ impl<'a> AclCreationResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
         Ok(Self {
@@ -144,6 +145,7 @@ impl<'a> AclCreationResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 2);
         w.i16(self.error_code.0);

@@ -148,6 +148,7 @@ impl<'a> CreatableTopic<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
         Ok(Self {
@@ -164,6 +165,7 @@ impl<'a> CreatableTopic<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 5);
         w.string_as(form, &self.name)?;
@@ -222,6 +224,7 @@ impl<'a> CreatableReplicaAssignment<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
         Ok(Self {
@@ -235,6 +238,7 @@ impl<'a> CreatableReplicaAssignment<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 5);
         w.i32(self.partition_index);
@@ -287,6 +291,7 @@ impl<'a> CreatableTopicConfig<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
         Ok(Self {
@@ -300,6 +305,7 @@ impl<'a> CreatableTopicConfig<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 5);
         w.string_as(form, &self.name)?;

@@ -165,6 +165,7 @@ impl<'a> CreatableTopicResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
         let mut value = Self {
@@ -195,6 +196,7 @@ impl<'a> CreatableTopicResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 5);
         w.string_as(form, &self.name)?;
@@ -281,6 +283,7 @@ impl<'a> CreatableTopicConfigs<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
         Ok(Self {
@@ -297,6 +300,7 @@ impl<'a> CreatableTopicConfigs<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 5);
         if version >= 5 { w.string_as(form, &self.name)?; } else if !self.name.is_empty() {

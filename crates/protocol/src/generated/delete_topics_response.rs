@@ -145,6 +145,7 @@ impl<'a> DeletableTopicResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
         Ok(Self {
@@ -160,6 +161,7 @@ impl<'a> DeletableTopicResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 4);
         match &self.name { Some(value) => { w.string_as(form, value)?; } None => { if version >= 6 { w.nullable_string_as(form, None)?; } else { return Err(null_in_version("name", version)); } } }

@@ -159,6 +159,7 @@ impl<'a> DescribeAclsResource<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
         Ok(Self {
@@ -174,6 +175,7 @@ impl<'a> DescribeAclsResource<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 2);
         w.i8(self.resource_type);
@@ -240,6 +242,7 @@ impl<'a> AclDescription<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
         Ok(Self {
@@ -255,6 +258,7 @@ impl<'a> AclDescription<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 2);
         w.string_as(form, &self.principal)?;

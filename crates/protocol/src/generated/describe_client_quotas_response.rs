@@ -145,6 +145,7 @@ impl<'a> EntryData<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
         Ok(Self {
@@ -158,6 +159,7 @@ impl<'a> EntryData<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 1);
         w.array(form, &self.entity, version, EntityData::encode)?;
@@ -210,6 +212,7 @@ impl<'a> EntityData<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
         Ok(Self {
@@ -223,6 +226,7 @@ impl<'a> EntityData<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 1);
         w.string_as(form, &self.entity_type)?;
@@ -275,6 +279,7 @@ impl<'a> ValueData<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
         Ok(Self {
@@ -288,6 +293,7 @@ impl<'a> ValueData<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 1);
         w.string_as(form, &self.key)?;

@@ -150,6 +150,7 @@ impl<'a> DescribeConfigsResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
         Ok(Self {
@@ -166,6 +167,7 @@ impl<'a> DescribeConfigsResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 4);
         w.i16(self.error_code.0);
@@ -254,6 +256,7 @@ impl<'a> DescribeConfigsResourceResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
         Ok(Self {
@@ -273,6 +276,7 @@ impl<'a> DescribeConfigsResourceResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 4);
         w.string_as(form, &self.name)?;
@@ -342,6 +346,7 @@ impl<'a> DescribeConfigsSynonym<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
         Ok(Self {
@@ -356,6 +361,7 @@ impl<'a> DescribeConfigsSynonym<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 4);
         w.string_as(form, &self.name)?;

@@ -161,6 +161,7 @@ impl<'a> DescribedGroup<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
         Ok(Self {
@@ -180,6 +181,7 @@ impl<'a> DescribedGroup<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 5);
         w.i16(self.error_code.0);
@@ -268,6 +270,7 @@ impl<'a> DescribedGroupMember<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
         Ok(Self {
@@ -285,6 +288,7 @@ impl<'a> DescribedGroupMember<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 5);
         w.string_as(form, &self.member_id)?;

@@ -117,6 +117,7 @@ impl<'a> TopicData<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -130,6 +131,7 @@ impl<'a> TopicData<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.string_as(form, &self.topic_name)?;
@@ -177,6 +179,7 @@ impl<'a> PartitionData<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -189,6 +192,7 @@ impl<'a> PartitionData<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.i32(self.partition_index);

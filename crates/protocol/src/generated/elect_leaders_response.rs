@@ -150,6 +150,7 @@ impl<'a> ReplicaElectionResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
         Ok(Self {
@@ -163,6 +164,7 @@ impl<'a> ReplicaElectionResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 2);
         w.string_as(form, &self.topic)?;
@@ -220,6 +222,7 @@ impl<'a> PartitionResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
         Ok(Self {
@@ -234,6 +237,7 @@ impl<'a> PartitionResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 2);
         w.i32(self.partition_id);

@@ -241,6 +241,7 @@ impl<'a> ReplicaState<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
         Ok(Self {
@@ -254,6 +255,7 @@ impl<'a> ReplicaState<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 12);
         if version >= 15 { w.i32(self.replica_id); } else if self.replica_id != -1 {
@@ -315,6 +317,7 @@ impl<'a> FetchTopic<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
         Ok(Self {
@@ -329,6 +332,7 @@ impl<'a> FetchTopic<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 12);
         if version <= 12 { w.string_as(form, &self.topic)?; } else if !self.topic.is_empty() && self.topic_id == Uuid::ZERO {
@@ -417,6 +421,7 @@ impl<'a> FetchPartition<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
         let mut value = Self {
@@ -450,6 +455,7 @@ impl<'a> FetchPartition<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 12);
         w.i32(self.partition);
@@ -534,6 +540,7 @@ impl<'a> ForgottenTopic<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
         Ok(Self {
@@ -548,6 +555,7 @@ impl<'a> ForgottenTopic<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 12);
         if (7..=12).contains(&version) { w.string_as(form, &self.topic)?; } else if !self.topic.is_empty() && self.topic_id == Uuid::ZERO {

@@ -193,6 +193,7 @@ impl<'a> FetchableTopicResponse<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
         Ok(Self {
@@ -207,6 +208,7 @@ impl<'a> FetchableTopicResponse<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 12);
         if version <= 12 { w.string_as(form, &self.topic)?; }
@@ -306,6 +308,7 @@ impl<'a> PartitionData<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
         let mut value = Self {
@@ -341,6 +344,7 @@ impl<'a> PartitionData<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 12);
         w.i32(self.partition_index);
@@ -441,6 +445,7 @@ impl<'a> EpochEndOffset<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
         Ok(Self {
@@ -454,6 +459,7 @@ impl<'a> EpochEndOffset<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 12);
         if version >= 12 { w.i32(self.epoch); } else if self.epoch != -1 {
@@ -510,6 +516,7 @@ impl<'a> LeaderIdAndEpoch<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
         Ok(Self {
@@ -523,6 +530,7 @@ impl<'a> LeaderIdAndEpoch<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 12);
         if version >= 12 { w.i32(self.leader_id); } else if self.leader_id != -1 {
@@ -579,6 +587,7 @@ impl<'a> SnapshotId<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
         Ok(Self {
@@ -592,6 +601,7 @@ impl<'a> SnapshotId<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 12);
         w.i64(self.end_offset);
@@ -644,6 +654,7 @@ impl<'a> AbortedTransaction<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
         Ok(Self {
@@ -657,6 +668,7 @@ impl<'a> AbortedTransaction<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 12);
         w.i64(self.producer_id);
@@ -719,6 +731,7 @@ impl<'a> NodeEndpoint<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
         Ok(Self {
@@ -734,6 +747,7 @@ impl<'a> NodeEndpoint<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 12);
         if version >= 16 { w.i32(self.node_id); } else if self.node_id != 0 {

@@ -160,6 +160,7 @@ impl<'a> TopicSnapshot<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -173,6 +174,7 @@ impl<'a> TopicSnapshot<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.string_as(form, &self.name)?;
@@ -240,6 +242,7 @@ impl<'a> PartitionSnapshot<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         let mut value = Self {
@@ -268,6 +271,7 @@ impl<'a> PartitionSnapshot<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.i32(self.partition);
@@ -333,6 +337,7 @@ impl<'a> SnapshotId<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -346,6 +351,7 @@ impl<'a> SnapshotId<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.i64(self.end_offset);

@@ -169,6 +169,7 @@ impl<'a> MemberMetadata<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
         Ok(Self {
@@ -188,6 +189,7 @@ impl<'a> MemberMetadata<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 4);
         w.string_as(form, &self.member_id)?;

@@ -130,6 +130,7 @@ impl<'a> AlterConfigsResource<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
         Ok(Self {
@@ -144,6 +145,7 @@ impl<'a> AlterConfigsResource<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 1);
         w.i8(self.resource_type);
@@ -203,6 +205,7 @@ impl<'a> AlterableConfig<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
         Ok(Self {
@@ -217,6 +220,7 @@ impl<'a> AlterableConfig<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 1);
         w.string_as(form, &self.name)?;

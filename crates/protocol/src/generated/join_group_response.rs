@@ -192,6 +192,7 @@ impl<'a> JoinGroupResponseMember<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
         Ok(Self {
@@ -206,6 +207,7 @@ impl<'a> JoinGroupResponseMember<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
         w.string_as(form, &self.member_id)?;

@@ -147,6 +147,7 @@ impl<'a> ListedGroup<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
         Ok(Self {
@@ -162,6 +163,7 @@ impl<'a> ListedGroup<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 3);
         w.string_as(form, &self.group_id)?;

@@ -143,6 +143,7 @@ impl<'a> ListOffsetsTopic<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
         Ok(Self {
@@ -156,6 +157,7 @@ impl<'a> ListOffsetsTopic<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
         w.string_as(form, &self.name)?;
@@ -213,6 +215,7 @@ impl<'a> ListOffsetsPartition<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
         Ok(Self {
@@ -227,6 +230,7 @@ impl<'a> ListOffsetsPartition<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
         w.i32(self.partition_index);

@@ -137,6 +137,7 @@ impl<'a> ListOffsetsTopicResponse<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
         Ok(Self {
@@ -150,6 +151,7 @@ impl<'a> ListOffsetsTopicResponse<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
         w.string_as(form, &self.name)?;
@@ -217,6 +219,7 @@ impl<'a> ListOffsetsPartitionResponse<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
         Ok(Self {
@@ -233,6 +236,7 @@ impl<'a> ListOffsetsPartitionResponse<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
         w.i32(self.partition_index);

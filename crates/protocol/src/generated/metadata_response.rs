@@ -193,6 +193,7 @@ impl<'a> MetadataResponseBroker<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
         Ok(Self {
@@ -208,6 +209,7 @@ impl<'a> MetadataResponseBroker<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 9);
         w.i32(self.node_id);
@@ -284,6 +286,7 @@ impl<'a> MetadataResponseTopic<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
         Ok(Self {
@@ -301,6 +304,7 @@ impl<'a> MetadataResponseTopic<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 9);
         w.i16(self.error_code.0);
@@ -388,6 +392,7 @@ impl<'a> MetadataResponsePartition<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
         Ok(Self {
@@ -406,6 +411,7 @@ impl<'a> MetadataResponsePartition<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 9);
         w.i16(self.error_code.0);

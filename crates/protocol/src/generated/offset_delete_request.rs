@@ -114,6 +114,7 @@ impl<'a> OffsetDeleteRequestTopic<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
         Ok(Self {
@@ -126,6 +127,7 @@ impl<'a> OffsetDeleteRequestTopic<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 32767);
         w.string_as(form, &self.name)?;
@@ -166,6 +168,7 @@ impl OffsetDeleteRequestPartition {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
         Ok(Self {
@@ -177,6 +180,7 @@ impl OffsetDeleteRequestPartition {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 32767);
         w.i32(self.partition_index);

@@ -135,6 +135,7 @@ impl<'a> OffsetDeleteResponseTopic<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
         Ok(Self {
@@ -147,6 +148,7 @@ impl<'a> OffsetDeleteResponseTopic<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 32767);
         w.string_as(form, &self.name)?;
@@ -192,6 +194,7 @@ impl OffsetDeleteResponsePartition {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
         Ok(Self {
@@ -204,6 +207,7 @@ impl OffsetDeleteResponsePartition {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 32767);
         w.i32(self.partition_index);

@@ -150,6 +150,7 @@ impl<'a> OffsetFetchRequestTopic<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
         Ok(Self {
@@ -163,6 +164,7 @@ impl<'a> OffsetFetchRequestTopic<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
         if version <= 7 { w.string_as(form, &self.name)?; } else if !self.name.is_empty() {
@@ -229,6 +231,7 @@ impl<'a> OffsetFetchRequestGroup<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
         Ok(Self {
@@ -244,6 +247,7 @@ impl<'a> OffsetFetchRequestGroup<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
         if version >= 8 { w.string_as(form, &self.group_id)?; } else if !self.group_id.is_empty() {
@@ -309,6 +313,7 @@ impl<'a> OffsetFetchRequestTopics<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
         Ok(Self {
@@ -323,6 +328,7 @@ impl<'a> OffsetFetchRequestTopics<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
         if (8..=9).contains(&version) { w.string_as(form, &self.name)?; } else if !self.name.is_empty() && self.topic_id == Uuid::ZERO {

@@ -173,6 +173,7 @@ impl<'a> OffsetFetchResponseTopic<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
         Ok(Self {
@@ -186,6 +187,7 @@ impl<'a> OffsetFetchResponseTopic<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
         if version <= 7 { w.string_as(form, &self.name)?; } else if !self.name.is_empty() {
@@ -257,6 +259,7 @@ impl<'a> OffsetFetchResponsePartition<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
         Ok(Self {
@@ -273,6 +276,7 @@ impl<'a> OffsetFetchResponsePartition<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
         if version <= 7 { w.i32(self.partition_index); } else if self.partition_index != 0 {
@@ -344,6 +348,7 @@ impl<'a> OffsetFetchResponseGroup<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
         Ok(Self {
@@ -358,6 +363,7 @@ impl<'a> OffsetFetchResponseGroup<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
         if version >= 8 { w.string_as(form, &self.group_id)?; } else if !self.group_id.is_empty() {
@@ -423,6 +429,7 @@ impl<'a> OffsetFetchResponseTopics<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
         Ok(Self {
@@ -437,6 +444,7 @@ impl<'a> OffsetFetchResponseTopics<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
         if (8..=9).contains(&version) { w.string_as(form, &self.name)?; }
@@ -508,6 +516,7 @@ impl<'a> OffsetFetchResponsePartitions<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
         Ok(Self {
@@ -524,6 +533,7 @@ impl<'a> OffsetFetchResponsePartitions<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 6);
         if version >= 8 { w.i32(self.partition_index); } else if self.partition_index != 0 {

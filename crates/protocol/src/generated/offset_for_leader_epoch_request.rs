@@ -125,6 +125,7 @@ impl<'a> OffsetForLeaderTopic<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
         Ok(Self {
@@ -138,6 +139,7 @@ impl<'a> OffsetForLeaderTopic<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 4);
         w.string_as(form, &self.topic)?;
@@ -195,6 +197,7 @@ impl<'a> OffsetForLeaderPartition<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
         Ok(Self {
@@ -209,6 +212,7 @@ impl<'a> OffsetForLeaderPartition<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 4);
         w.i32(self.partition);

@@ -137,6 +137,7 @@ impl<'a> OffsetForLeaderTopicResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
         Ok(Self {
@@ -150,6 +151,7 @@ impl<'a> OffsetForLeaderTopicResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 4);
         w.string_as(form, &self.topic)?;
@@ -212,6 +214,7 @@ impl<'a> EpochEndOffset<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
         Ok(Self {
@@ -227,6 +230,7 @@ impl<'a> EpochEndOffset<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 4);
         w.i16(self.error_code.0);

@@ -172,6 +172,7 @@ impl<'a> TopicProduceResponse<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
         Ok(Self {
@@ -186,6 +187,7 @@ impl<'a> TopicProduceResponse<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 9);
         if version <= 12 { w.string_as(form, &self.name)?; }
@@ -270,6 +272,7 @@ impl<'a> PartitionProduceResponse<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
         let mut value = Self {
@@ -301,6 +304,7 @@ impl<'a> PartitionProduceResponse<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 9);
         w.i32(self.index);
@@ -375,6 +379,7 @@ impl<'a> BatchIndexAndErrorMessage<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
         Ok(Self {
@@ -388,6 +393,7 @@ impl<'a> BatchIndexAndErrorMessage<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 9);
         if version >= 8 { w.i32(self.batch_index); } else if self.batch_index != 0 {
@@ -444,6 +450,7 @@ impl<'a> LeaderIdAndEpoch<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
         Ok(Self {
@@ -457,6 +464,7 @@ impl<'a> LeaderIdAndEpoch<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 9);
         if version >= 10 { w.i32(self.leader_id); } else if self.leader_id != -1 {
@@ -523,6 +531,7 @@ impl<'a> NodeEndpoint<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
         Ok(Self {
@@ -538,6 +547,7 @@ impl<'a> NodeEndpoint<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 9);
         if version >= 10 { w.i32(self.node_id); } else if self.node_id != 0 {

@@ -124,6 +124,7 @@ impl ProducerEntry {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
         Ok(Self {
@@ -142,6 +143,7 @@ impl ProducerEntry {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 32767);
         w.i64(self.producer_id);

@@ -226,6 +226,7 @@ impl<'a> BrokerEndpoint<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -241,6 +242,7 @@ impl<'a> BrokerEndpoint<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.string_as(form, &self.name)?;
@@ -302,6 +304,7 @@ impl<'a> BrokerFeature<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -316,6 +319,7 @@ impl<'a> BrokerFeature<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.string_as(form, &self.name)?;

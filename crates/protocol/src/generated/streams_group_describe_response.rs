@@ -185,6 +185,7 @@ impl<'a> DescribedGroup<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -208,6 +209,7 @@ impl<'a> DescribedGroup<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.i16(self.error_code.0);
@@ -284,6 +286,7 @@ impl<'a> Topology<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -297,6 +300,7 @@ impl<'a> Topology<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.i32(self.epoch);
@@ -364,6 +368,7 @@ impl<'a> Subtopology<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -380,6 +385,7 @@ impl<'a> Subtopology<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.string_as(form, &self.subtopology_id)?;
@@ -503,6 +509,7 @@ impl<'a> Member<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -529,6 +536,7 @@ impl<'a> Member<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.string_as(form, &self.member_id)?;
@@ -607,6 +615,7 @@ impl<'a> Endpoint<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -620,6 +629,7 @@ impl<'a> Endpoint<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.string_as(form, &self.host)?;
@@ -677,6 +687,7 @@ impl<'a> TaskOffset<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -691,6 +702,7 @@ impl<'a> TaskOffset<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.string_as(form, &self.subtopology_id)?;
@@ -750,6 +762,7 @@ impl<'a> Assignment<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -764,6 +777,7 @@ impl<'a> Assignment<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.array(form, &self.active_tasks, version, TaskIds::encode)?;
@@ -818,6 +832,7 @@ impl<'a> TaskIds<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -831,6 +846,7 @@ impl<'a> TaskIds<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.string_as(form, &self.subtopology_id)?;
@@ -883,6 +899,7 @@ impl<'a> KeyValue<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -896,6 +913,7 @@ impl<'a> KeyValue<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.string_as(form, &self.key)?;
@@ -958,6 +976,7 @@ impl<'a> TopicInfo<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -973,6 +992,7 @@ impl<'a> TopicInfo<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         w.string_as(form, &self.name)?;
@@ -1029,6 +1049,7 @@ impl<'a> TopologyDescription<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -1042,6 +1063,7 @@ impl<'a> TopologyDescription<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         if version >= 1 { w.array(form, &self.subtopologies, version, TopologyDescriptionSubtopology::encode)?; } else if !self.subtopologies.is_empty() {
@@ -1098,6 +1120,7 @@ impl<'a> TopologyDescriptionSubtopology<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -1111,6 +1134,7 @@ impl<'a> TopologyDescriptionSubtopology<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         if version >= 1 { w.string_as(form, &self.subtopology_id)?; } else if !self.subtopology_id.is_empty() {
@@ -1187,6 +1211,7 @@ impl<'a> TopologyDescriptionNode<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -1204,6 +1229,7 @@ impl<'a> TopologyDescriptionNode<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         if version >= 1 { w.string_as(form, &self.name)?; } else if !self.name.is_empty() {
@@ -1276,6 +1302,7 @@ impl<'a> TopologyDescriptionGlobalStore<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -1289,6 +1316,7 @@ impl<'a> TopologyDescriptionGlobalStore<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 0);
         if version >= 1 { self.source.encode(w, version)?; } else if self.source != TopologyDescriptionNode::default() {

@@ -174,6 +174,7 @@ impl TaskId {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
         Ok(Self {
@@ -186,6 +187,7 @@ impl TaskId {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 32767);
         if version <= 6 { w.i32(self.topic_group_id); } else if self.topic_group_id != 0 {
@@ -250,6 +252,7 @@ impl<'a> TaskOffsetSum<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
         Ok(Self {
@@ -265,6 +268,7 @@ impl<'a> TaskOffsetSum<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 32767);
         if version >= 7 { w.i32(self.topic_group_id); } else if self.topic_group_id != 0 {
@@ -326,6 +330,7 @@ impl PartitionToOffsetSum {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
         Ok(Self {
@@ -338,6 +343,7 @@ impl PartitionToOffsetSum {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 32767);
         if (7..=9).contains(&version) { w.i32(self.partition); } else if self.partition != 0 {
@@ -387,6 +393,7 @@ impl<'a> ClientTag<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
         Ok(Self {
@@ -399,6 +406,7 @@ impl<'a> ClientTag<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 32767);
         if version >= 11 { w.bytes_as(form, &self.key)?; } else if !self.key.is_empty() {

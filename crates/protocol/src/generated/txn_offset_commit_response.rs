@@ -142,6 +142,7 @@ impl<'a> TxnOffsetCommitResponseTopic<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
         Ok(Self {
@@ -156,6 +157,7 @@ impl<'a> TxnOffsetCommitResponseTopic<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 3);
         if version <= 5 { w.string_as(form, &self.name)?; }
@@ -210,6 +212,7 @@ impl<'a> TxnOffsetCommitResponsePartition<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
         Ok(Self {
@@ -223,6 +226,7 @@ impl<'a> TxnOffsetCommitResponsePartition<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 3);
         w.i32(self.partition_index);

@@ -127,6 +127,7 @@ impl<'a> WritableTxnMarkerResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
         Ok(Self {
@@ -140,6 +141,7 @@ impl<'a> WritableTxnMarkerResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 1);
         w.i64(self.producer_id);
@@ -192,6 +194,7 @@ impl<'a> WritableTxnMarkerTopicResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
         Ok(Self {
@@ -205,6 +208,7 @@ impl<'a> WritableTxnMarkerTopicResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 1);
         w.string_as(form, &self.name)?;
@@ -257,6 +261,7 @@ impl<'a> WritableTxnMarkerPartitionResult<'a> {
     ///
     /// # Errors
     /// If the bytes are incomplete or malformed.
+    #[inline]
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
         Ok(Self {
@@ -270,6 +275,7 @@ impl<'a> WritableTxnMarkerPartitionResult<'a> {
     ///
     /// # Errors
     /// If a field is set that `version` cannot express.
+    #[inline]
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 1);
         w.i32(self.partition_index);
