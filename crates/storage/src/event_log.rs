@@ -19,7 +19,6 @@ mod upkeep;
 
 use std::{
     ops::{ControlFlow, Range},
-    path::Path,
     sync::Arc,
     time::SystemTime,
 };
@@ -69,16 +68,6 @@ pub struct EventLog {
 }
 
 impl EventLog {
-    /// Opens or creates a log that keeps every record. See [`EventLogOptions::open`].
-    pub fn open(dir: impl AsRef<Path>) -> Result<Self, EventLogError> {
-        Self::options().open(dir)
-    }
-
-    /// The default options, to be changed before a log is opened.
-    pub fn options() -> EventLogOptions {
-        EventLogOptions::default()
-    }
-
     /// Appends a value or a [`Record`] with the current time, and returns its offset.
     ///
     /// # Errors

@@ -37,6 +37,10 @@ use crate::{
     fs::{FileSystem, Lock},
 };
 
+// Rustdoc lists methods in the order of their modules, and the constructors belong first.
+mod embedded;
+mod open;
+
 mod append;
 mod batch_file;
 mod buffers;
@@ -45,14 +49,12 @@ mod clean;
 mod config;
 mod damage;
 mod durability;
-mod embedded;
 mod epochs;
 mod error;
 mod file_bytes;
 mod index;
 mod lookup;
 pub(crate) mod offline;
-mod open;
 mod own_directory;
 mod producers;
 mod published;

@@ -70,6 +70,18 @@ pub struct EventLogOptions {
     pub(super) map_bytes: usize,
 }
 
+impl EventLog {
+    /// Opens or creates a log that keeps every record. See [`EventLogOptions::open`].
+    pub fn open(dir: impl AsRef<Path>) -> Result<Self, EventLogError> {
+        Self::options().open(dir)
+    }
+
+    /// The default options, to be changed before a log is opened.
+    pub fn options() -> EventLogOptions {
+        EventLogOptions::default()
+    }
+}
+
 impl Default for EventLogOptions {
     #[allow(
         clippy::disallowed_methods,

@@ -6,6 +6,7 @@ mod model;
 mod space;
 mod waits;
 
+use std::path::Path;
 use std::{
     cell::Cell,
     sync::Arc,
