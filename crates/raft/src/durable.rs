@@ -161,8 +161,8 @@ impl DurableNode {
     /// quorum, so that the directories and packets of an earlier one are refused.
     ///
     /// # Errors
-    /// [`NodeError::Exists`], [`NodeError::InUse`] and [`NodeError::Io`] concern the directory; [`NodeError::NotVoter`],
-    /// [`NodeError::TooLarge`] and [`NodeError::Start`] the arguments.
+    /// [`NodeError::Exists`], [`NodeError::InUse`], [`NodeError::Foreign`] and [`NodeError::Io`] concern the directory;
+    /// [`NodeError::NotVoter`], [`NodeError::TooLarge`] and [`NodeError::Start`] the arguments.
     pub fn create(
         dir: impl AsRef<Path>,
         quorum: &str,
@@ -184,7 +184,7 @@ impl DurableNode {
     ///
     /// # Errors
     /// [`NodeError::Missing`], [`NodeError::OtherNode`], [`NodeError::Damaged`], [`NodeError::UnknownVersion`], and those of
-    /// `create` except `Exists`.
+    /// `create` except `Exists` and `Foreign`.
     pub fn open(
         dir: impl AsRef<Path>,
         quorum: &str,
@@ -356,6 +356,11 @@ impl DurableNode {
             let stamp = packet.stamp.ok_or(NodeError::InvalidPacket(
                 "it is from an earlier release. Upgrade its sender",
             ))?;
+            if stamp.voters != node.log.voters() {
+                return Err(NodeError::InvalidPacket(
+                    "its sender was started with other voters",
+                ));
+            }
             if !node.screen(now, packet.from, &stamp, &packet.body)? {
                 return Ok(());
             }

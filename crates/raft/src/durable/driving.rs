@@ -290,6 +290,7 @@ impl DurableNode {
         body: Body,
     ) {
         let stamp = Stamp {
+            voters: self.log.voters().to_vec(),
             mark: self.log.mark(),
             answered,
             witnesses: self.log.witnesses().to_vec(),

@@ -66,6 +66,12 @@ pub enum NodeError {
     /// Another node has the directory open.
     #[error("{} is already open, in this process or in another", .0.display())]
     InUse(PathBuf),
+    /// The directory is this one or lies in it, and belongs to a broker or an event log. Nothing was created.
+    #[error(
+        "{} belongs to a broker or an event log. Give the node its own directory. To read the records, use ottla_storage::PartitionReader",
+        .0.display()
+    )]
+    Foreign(PathBuf),
     /// The file was created for another quorum, with another node id, or with other voters.
     #[error("{} belongs to node {local} of the quorum {} with the voters {}", path.display(), Quoted(quorum), joined(voters))]
     #[non_exhaustive]

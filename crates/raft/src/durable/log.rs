@@ -388,6 +388,7 @@ impl Owner<'_> {
 
 fn lock_directory(dir: &Path, start: Start) -> Result<File, NodeError> {
     if start != Start::Open {
+        check_unclaimed(dir)?;
         create_directory(dir).map_err(NodeError::io(dir))?;
     }
     let directory =
@@ -400,6 +401,17 @@ fn lock_directory(dir: &Path, start: Start) -> Result<File, NodeError> {
         TryLockError::Error(error) => NodeError::io(dir)(error),
     })?;
     Ok(directory)
+}
+
+/// Refuses the directory of an event log, and any place in a broker's log directory, where the broker would rename or remove it.
+fn check_unclaimed(dir: &Path) -> Result<(), NodeError> {
+    let existing = dir.ancestors().find_map(|it| it.canonicalize().ok());
+    let mut above = existing.iter().flat_map(|it| it.ancestors());
+    let of_broker = above.find(|it| it.join("meta.properties").exists());
+    match of_broker.or_else(|| dir.join(".lock").exists().then_some(dir)) {
+        Some(owner) => Err(NodeError::Foreign(owner.to_owned())),
+        None => Ok(()),
+    }
 }
 
 fn open_file(

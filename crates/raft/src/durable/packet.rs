@@ -31,6 +31,8 @@ pub struct Packet {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Stamp {
+    /// The sender's voters, in order. Nodes with different voters would count different majorities.
+    pub(super) voters: Vec<BrokerId>,
     pub(super) mark: Mark,
     /// The run whose packet this one answers.
     pub(super) answered: Option<RunId>,

@@ -273,3 +273,40 @@ fn as_version_0(file: &[u8]) -> Vec<u8> {
     }
     old
 }
+
+#[test]
+fn a_node_with_other_voters_is_refused() {
+    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let five = [0, 1, 2, 3, 4].map(BrokerId);
+    let mut node =
+        DurableNode::create(&dirs[0], QUORUM, five[0], &five, Timing::default(), NOW).unwrap();
+    let mut other =
+        DurableNode::join(&dirs[1], QUORUM, VOTERS[2], &VOTERS, Timing::default(), NOW).unwrap();
+    let Ok(Some(Event::Send(greeting))) = other.poll(NOW) else {
+        panic!("it greets nobody");
+    };
+    let refusal = node.receive(NOW, greeting).unwrap_err();
+    assert!(refusal.to_string().contains("other voters"), "{refusal}");
+}
+
+#[test]
+fn no_node_is_created_among_the_files_of_a_broker_or_an_event_log() {
+    for (marker, place) in [
+        ("meta.properties", "raft-0/new"),
+        ("meta.properties", ""),
+        (".lock", ""),
+    ] {
+        let home = tempfile::tempdir().unwrap();
+        fs::write(home.path().join(marker), "").unwrap();
+        let created = DurableNode::create(
+            home.path().join(place),
+            QUORUM,
+            VOTERS[0],
+            &VOTERS,
+            Timing::default(),
+            NOW,
+        );
+        assert!(matches!(created, Err(NodeError::Foreign(_))));
+        assert_eq!(fs::read_dir(&home).unwrap().count(), 1);
+    }
+}
