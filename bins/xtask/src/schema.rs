@@ -19,6 +19,7 @@
 //! These attributes are Kafka's. Two more mark an ignorable field of a request that cannot be left out without a change of
 //! the request's meaning: `needed`, and `needed-without F` if the field `F` of the same struct can take its place.
 //! Ottla also adds `entity resourceName`, for a name whose struct says in a field `resourceType…` whether it is a topic's.
+//! `entity subscription` and `entity assignment` mark the bytes in which consumers of classic groups name their topics.
 
 /// A range of versions, both ends included.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

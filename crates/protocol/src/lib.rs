@@ -203,8 +203,8 @@
 //! - null and empty names, and topics that a message identifies only by id;
 //! - the ACL wildcard `*`, and ACL filters for any resource type;
 //! - regular expressions, such as `subscribed_topic_regex`;
-//! - names within bytes or text: the subscriptions and assignments of classic groups, the request in an `Envelope`, records,
-//!   unknown tags, config values and error messages.
+//! - names within bytes or text, other than the subscriptions and assignments of consumers in classic groups: an assignor's user
+//!   data, the request in an `Envelope`, records, unknown tags, config values and error messages.
 //!
 //! Removing the topic of `next_cursor` in a DescribeTopicPartitions response removes the cursor, so the client stops at that
 //! page. The filter of a DescribeAcls request can be renamed, but not removed.

@@ -51,6 +51,9 @@ fn of_struct(message: &Message, item: &Struct, value: &str) -> Vec<String> {
                     resource_type(item)
                 ));
             }
+            (None, Some(kind @ ("subscription" | "assignment"))) => {
+                expressions.push(format!("topic_names::{kind}(&mut {place}, &mut keep)"));
+            }
             (None, _) => {}
         }
     }

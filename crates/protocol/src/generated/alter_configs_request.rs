@@ -98,7 +98,7 @@ impl Request for AlterConfigsRequest<'_> {
 /// A struct within [`AlterConfigsRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlterConfigsResource<'a> {
-    /// Type of the resource: 2 topic, 4 broker, 8 broker's loggers, 16 client metrics, 32 group.
+    /// Type of the resource: 2 topic, 4 broker, 16 client metrics, 32 group.
     ///
     /// Versions 0 to 2.
     pub resource_type: i8,

@@ -26,7 +26,7 @@ pub struct BrokerRegistrationChangeRecord<'a> {
     ///
     /// Versions 2 to 3, tagged. Other versions refuse any value but the default.
     pub log_dirs: Vec<Uuid>,
-    /// Ids of the log directories that take no new replicas.
+    /// Ids of the log directories that take no new replicas; null if they do not change.
     ///
     /// Version 3, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub cordoned_log_dirs: Option<Vec<Uuid>>,

@@ -6,7 +6,7 @@ use super::super::prelude::*;
 /// One configuration entry of a resource; null removes it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConfigRecord<'a> {
-    /// Type of the resource: 2 topic, 4 broker, 8 broker's loggers, 16 client metrics, 32 group.
+    /// Type of the resource: 2 topic, 4 broker, 16 client metrics, 32 group.
     ///
     /// Version 0.
     pub resource_type: i8,

@@ -18,15 +18,15 @@ pub struct ConsumerGroupHeartbeatRequest<'a> {
     ///
     /// Versions 0 to 1.
     pub member_epoch: i32,
-    /// `group.instance.id` of a static member; null for a dynamic one.
+    /// `group.instance.id` of a static member; null for a dynamic one, or if it has not changed.
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub instance_id: Option<Cow<'a, str>>,
-    /// Rack that the member is in, which assignors may take into account.
+    /// Rack that the member is in, which assignors may take into account; null if it has none, or if it has not changed.
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub rack_id: Option<Cow<'a, str>>,
-    /// How long members may take to rejoin the group or to give up partitions.
+    /// How long the member may take to give up its assignment, in ms; -1 if it has not changed.
     ///
     /// Versions 0 to 1. Default: `-1`.
     pub rebalance_timeout_ms: i32,
@@ -38,7 +38,7 @@ pub struct ConsumerGroupHeartbeatRequest<'a> {
     ///
     /// Version 1, nullable. Other versions refuse any value but the default. Default: `None`.
     pub subscribed_topic_regex: Option<Cow<'a, str>>,
-    /// Name of the assignor that the member prefers; null for the group's default.
+    /// Name of the assignor that the member prefers; null if it prefers none, or if it has not changed.
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub server_assignor: Option<Cow<'a, str>>,

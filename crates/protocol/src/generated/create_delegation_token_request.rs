@@ -6,7 +6,7 @@ use super::super::prelude::*;
 /// Creates a delegation token.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreateDelegationTokenRequest<'a> {
-    /// Kind of the principal that is to own the token, such as `User`; null or empty for the sender.
+    /// Kind of the principal that is to own the token, such as `User`; needed if its name is set.
     ///
     /// Version 3, nullable. Other versions refuse any value but the default. Default: empty, not `None`.
     pub owner_principal_type: Option<Cow<'a, str>>,

@@ -114,7 +114,7 @@ pub struct DeleteAclsFilter<'a> {
     ///
     /// Versions 1 to 3.
     pub operation: i8,
-    /// Whether the ACL denies (2) or allows (3) the operation.
+    /// Matches the ACLs that deny (2) or allow (3) the operation, or both (1).
     ///
     /// Versions 1 to 3.
     pub permission_type: i8,

@@ -99,6 +99,10 @@ impl Response for DescribeGroupsResponse<'_> {
             visit(part.error_code);
         }
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.groups, |it| topic_names::list(&mut it.members, |it| topic_names::subscription(&mut it.member_metadata, &mut keep) && topic_names::assignment(&mut it.member_assignment, &mut keep)));
+    }
 }
 
 /// A struct within [`DescribeGroupsResponse`].

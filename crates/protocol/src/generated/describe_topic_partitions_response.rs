@@ -247,7 +247,7 @@ pub struct DescribeTopicPartitionsResponsePartition<'a> {
     ///
     /// Version 0, nullable. Default: `None`.
     pub eligible_leader_replicas: Option<Vec<i32>>,
-    /// The last replicas that were eligible; an unclean election chooses from them.
+    /// The last known eligible replicas; by default, the last leader of a partition that has none now.
     ///
     /// Version 0, nullable. Default: `None`.
     pub last_known_elr: Option<Vec<i32>>,

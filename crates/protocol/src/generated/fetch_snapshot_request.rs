@@ -204,7 +204,7 @@ pub struct PartitionSnapshot<'a> {
     ///
     /// Versions 0 to 1.
     pub partition: i32,
-    /// Leader epoch that the sender knows, which the broker compares with its own; -1 skips the check.
+    /// Leader epoch that the sender knows, which must be that of the leader.
     ///
     /// Versions 0 to 1.
     pub current_leader_epoch: i32,

@@ -139,6 +139,10 @@ impl Request for JoinGroupRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         JoinGroupRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.protocols, |it| topic_names::subscription(&mut it.metadata, &mut keep));
+    }
 }
 
 /// A struct within [`JoinGroupRequest`].

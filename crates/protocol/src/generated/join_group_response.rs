@@ -155,6 +155,10 @@ impl Response for JoinGroupResponse<'_> {
     fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
         visit(self.error_code);
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.members, |it| topic_names::subscription(&mut it.metadata, &mut keep));
+    }
 }
 
 /// A struct within [`JoinGroupResponse`].

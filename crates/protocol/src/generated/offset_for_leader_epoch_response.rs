@@ -185,7 +185,7 @@ pub struct EpochEndOffset<'a> {
     ///
     /// Versions 2 to 4.
     pub partition: i32,
-    /// Newest epoch in the log that is not above the requested one, or -1 if unknown.
+    /// Newest epoch in the log that is not above the requested one; that one if it is below all, and -1 if it is above all.
     ///
     /// Versions 2 to 4. Default: `-1`.
     pub leader_epoch: i32,

@@ -26,11 +26,11 @@ pub struct PartitionChangeRecord<'a> {
     ///
     /// Versions 0 to 2, nullable, tagged. Default: `None`.
     pub replicas: Option<Vec<i32>>,
-    /// Replicas that a reassignment is removing.
+    /// Replicas that a reassignment is removing; null if they do not change.
     ///
     /// Versions 0 to 2, nullable, tagged. Default: `None`.
     pub removing_replicas: Option<Vec<i32>>,
-    /// Replicas that a reassignment is adding.
+    /// Replicas that a reassignment is adding; null if they do not change.
     ///
     /// Versions 0 to 2, nullable, tagged. Default: `None`.
     pub adding_replicas: Option<Vec<i32>>,
@@ -38,15 +38,15 @@ pub struct PartitionChangeRecord<'a> {
     ///
     /// Versions 0 to 2, tagged. Default: `-1`.
     pub leader_recovery_state: i8,
-    /// Ids of the log directories that the replicas are in, in the order of the replicas.
+    /// Ids of the log directories that the replicas are in, in the order of the replicas; null if they do not change.
     ///
     /// Versions 1 to 2, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub directories: Option<Vec<Uuid>>,
-    /// Replicas that left the in-sync set when it fell below its minimum size, and may still become leader.
+    /// Replicas that left the in-sync set when it fell below its minimum size, and may still become leader; null if they do not change.
     ///
     /// Version 2, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub eligible_leader_replicas: Option<Vec<i32>>,
-    /// The last replicas that were eligible; an unclean election chooses from them.
+    /// The last known eligible replicas; by default, the last leader of a partition that has none now; null if they do not change.
     ///
     /// Version 2, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub last_known_elr: Option<Vec<i32>>,

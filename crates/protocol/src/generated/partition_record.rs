@@ -54,7 +54,7 @@ pub struct PartitionRecord<'a> {
     ///
     /// Version 2, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub eligible_leader_replicas: Option<Vec<i32>>,
-    /// The last replicas that were eligible; an unclean election chooses from them.
+    /// The last known eligible replicas; by default, the last leader of a partition that has none now.
     ///
     /// Version 2, nullable, tagged. Other versions refuse any value but the default. Default: `None`.
     pub last_known_elr: Option<Vec<i32>>,

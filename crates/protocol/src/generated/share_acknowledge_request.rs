@@ -14,7 +14,7 @@ pub struct ShareAcknowledgeRequest<'a> {
     ///
     /// Versions 1 to 2, nullable. Default: empty, not `None`.
     pub member_id: Option<Cow<'a, str>>,
-    /// Epoch of the share session; 0 starts a session, -1 ends it.
+    /// Epoch of the share session, which a `ShareFetch` has started; -1 ends the session.
     ///
     /// Versions 1 to 2.
     pub share_session_epoch: i32,

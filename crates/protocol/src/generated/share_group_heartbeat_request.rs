@@ -18,7 +18,7 @@ pub struct ShareGroupHeartbeatRequest<'a> {
     ///
     /// Version 1.
     pub member_epoch: i32,
-    /// Rack that the member is in, which assignors may take into account.
+    /// Rack that the member is in, which assignors may take into account; null if it has none, or if it has not changed.
     ///
     /// Version 1, nullable. Default: `None`.
     pub rack_id: Option<Cow<'a, str>>,

@@ -22,15 +22,15 @@ pub struct StreamsGroupHeartbeatRequest<'a> {
     ///
     /// Versions 0 to 1.
     pub endpoint_information_epoch: i32,
-    /// `group.instance.id` of a static member; null for a dynamic one.
+    /// `group.instance.id` of a static member; null for a dynamic one, or if it has not changed.
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub instance_id: Option<Cow<'a, str>>,
-    /// Rack that the member is in, which assignors may take into account.
+    /// Rack that the member is in, which assignors may take into account; null if it has none, or if it has not changed.
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub rack_id: Option<Cow<'a, str>>,
-    /// How long members may take to rejoin the group or to give up partitions.
+    /// How long the member may take to give up its assignment, in ms; -1 if it has not changed.
     ///
     /// Versions 0 to 1. Default: `-1`.
     pub rebalance_timeout_ms: i32,
@@ -42,19 +42,19 @@ pub struct StreamsGroupHeartbeatRequest<'a> {
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub active_tasks: Option<Vec<TaskIds<'a>>>,
-    /// Tasks of which the member keeps a copy of the state, so that it can take over quickly.
+    /// Tasks of which the member keeps a copy of the state, so that it can take over quickly; null if they have not changed.
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub standby_tasks: Option<Vec<TaskIds<'a>>>,
-    /// Tasks whose state the member builds up before they are assigned to it.
+    /// Tasks whose state the member builds up before they are assigned to it; null if they have not changed.
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub warmup_tasks: Option<Vec<TaskIds<'a>>>,
-    /// Id of the process that the member runs in; the members of a process share their state.
+    /// Id of the process that the member runs in; the members of a process share their state; null if it has not changed.
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub process_id: Option<Cow<'a, str>>,
-    /// Address at which the member answers interactive queries.
+    /// Address at which the member answers interactive queries; null if it has not changed.
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub user_endpoint: Option<Endpoint<'a>>,
@@ -62,11 +62,11 @@ pub struct StreamsGroupHeartbeatRequest<'a> {
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub client_tags: Option<Vec<KeyValue<'a>>>,
-    /// Changelog offset that the member's state of each task has reached.
+    /// Changelog offset that the member's state of each task has reached; null if it has not changed.
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub task_offsets: Option<Vec<TaskOffset<'a>>>,
-    /// End offset of each task's changelog.
+    /// End offset of each task's changelog; null if it has not changed.
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub task_end_offsets: Option<Vec<TaskOffset<'a>>>,

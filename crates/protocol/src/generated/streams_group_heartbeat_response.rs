@@ -50,11 +50,11 @@ pub struct StreamsGroupHeartbeatResponse<'a> {
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub active_tasks: Option<Vec<TaskIds<'a>>>,
-    /// Tasks of which the member keeps a copy of the state, so that it can take over quickly.
+    /// Tasks of which the member keeps a copy of the state, so that it can take over quickly; null if they have not changed.
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub standby_tasks: Option<Vec<TaskIds<'a>>>,
-    /// Tasks whose state the member builds up before they are assigned to it.
+    /// Tasks whose state the member builds up before they are assigned to it; null if they have not changed.
     ///
     /// Versions 0 to 1, nullable. Default: `None`.
     pub warmup_tasks: Option<Vec<TaskIds<'a>>>,

@@ -131,6 +131,10 @@ impl Request for SyncGroupRequest<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         SyncGroupRequest::encode(self, w, version)
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::list(&mut self.assignments, |it| topic_names::assignment(&mut it.assignment, &mut keep));
+    }
 }
 
 /// A struct within [`SyncGroupRequest`].

@@ -121,4 +121,8 @@ impl Response for SyncGroupResponse<'_> {
     fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
         visit(self.error_code);
     }
+
+    fn retain_topics(&mut self, mut keep: impl FnMut(&mut Cow<'_, str>) -> bool) {
+        topic_names::assignment(&mut self.assignment, &mut keep);
+    }
 }

@@ -186,3 +186,46 @@ fn a_removed_topic_takes_its_cursor_along() {
     response.retain_topics(|_| false);
     assert_eq!(response.next_cursor, None);
 }
+
+/// A coordinator expires the offsets of topics that no subscription of a classic group names.
+#[test]
+fn the_subscriptions_and_assignments_of_classic_consumers_are_visited() {
+    // Version 0, one topic, and then null user data or one partition. The last byte stands for a field of a later version.
+    let subscription = |topic: &[u8]| [&[0, 0, 0, 0, 0, 1], topic, &[255; 4], &[7]].concat();
+    let assignment = |topic: &[u8]| {
+        [
+            &[0, 0, 0, 0, 0, 1],
+            topic,
+            &[0, 0, 0, 1, 0, 0, 0, 5],
+            &[255; 4],
+        ]
+        .concat()
+    };
+    let join = |metadata: Vec<u8>| m::JoinGroupRequest {
+        protocols: vec![m::join_group_request::JoinGroupRequestProtocol {
+            metadata: metadata.into(),
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    let mut request = join(subscription(b"\0\x01t"));
+    request.for_each_topic_name(add_prefix);
+    assert_eq!(request, join(subscription(b"\0\x03p.t")));
+
+    let mut response = m::SyncGroupResponse {
+        assignment: assignment(b"\0\x01t").into(),
+        ..Default::default()
+    };
+    response.for_each_topic_name(add_prefix);
+    assert_eq!(response.assignment, assignment(b"\0\x03p.t"));
+
+    for other in [
+        &b""[..],
+        br#"{"host":"registry"}"#,
+        b"\0\x01\0\x0bhttp://host",
+    ] {
+        let mut request = join(other.to_vec());
+        request.for_each_topic_name(add_prefix);
+        assert_eq!(request, join(other.to_vec()));
+    }
+}
