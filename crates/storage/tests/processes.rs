@@ -106,6 +106,9 @@ fn the_intruding_process() {
     let segment = partition.join("00000000000000000000.log");
     env::set_current_dir(&partition).unwrap();
     let link = data.with_file_name("link");
+    // A lock of this process further up gives it no right to the log directory.
+    let home = data.parent().unwrap();
+    let _above = fs.lock(&home.join(".lock")).unwrap();
     for dir in [
         &partition,
         &data.join("new-0"),
@@ -133,7 +136,9 @@ fn the_intruding_process() {
         fs.replace(&data.join("log-start-offset-checkpoint"), b""),
         fs.rename(&partition, &data.with_file_name("away")),
         fs.remove_file(&segment),
-        fs.remove_dir_all(&link),
+        fs.remove_dir_all(&partition),
+        fs.remove_dir_all(home),
+        fs.rename(home, &home.with_extension("moved")),
         fs.lock(&partition.join(".lock")).map(drop),
     ] {
         assert_eq!(changed.unwrap_err().kind(), io::ErrorKind::ResourceBusy);

@@ -42,7 +42,7 @@ pub enum DirectoryError {
     #[error(transparent)]
     Text(#[from] TextFileError),
     /// The disk failed.
-    #[error("cannot {operation} {}", path.display())]
+    #[error("cannot {operation} {}{}", path.display(), crate::fs::held::refusal(source))]
     Io {
         /// The operation, as a verb.
         operation: &'static str,

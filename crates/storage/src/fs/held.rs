@@ -31,6 +31,8 @@ type FileId = (u64, u64);
 pub(super) enum Purpose {
     /// The holder has the whole directory.
     Own,
+    /// Like `Own`, once the directory is known to be a log directory, whose lock covers everything below it.
+    OwnFormatted,
     /// Logs in the directory keep other processes out.
     Claim,
 }
@@ -48,6 +50,12 @@ struct InUse(PathBuf);
 
 fn in_use(directory: &Path) -> io::Error {
     io::Error::new(io::ErrorKind::ResourceBusy, InUse(directory.to_owned()))
+}
+
+/// The text of a refused change, for the end of an error's own text; otherwise nothing.
+pub(crate) fn refusal(error: &io::Error) -> String {
+    let cause = error.get_ref().filter(|it| it.is::<InUse>());
+    cause.map(|it| format!(": {it}")).unwrap_or_default()
 }
 
 fn id_of(metadata: &fs::Metadata) -> FileId {
@@ -124,14 +132,50 @@ pub(super) fn check(directory: &Path) -> io::Result<()> {
     }
 }
 
-/// The usual case of a broker, which needs no look at the disk.
+/// Whether a lock that this process has taken for itself covers `directory`. For a broker, this soon needs no look at the disk.
 fn is_in_own_directory(directory: &Path) -> io::Result<bool> {
     let directory = path::absolute(directory)?;
-    let is_below = |own: &Path| directory.strip_prefix(own).is_ok_and(|it| !goes_up(it));
-    Ok(HELD
-        .read()
-        .iter()
-        .any(|it| it.2 == Purpose::Own && is_below(&it.1)))
+    let mut above = Vec::new();
+    for (id, own, purpose) in HELD.read().iter().filter(|it| it.2 != Purpose::Claim) {
+        match directory.strip_prefix(own).ok().filter(|it| !goes_up(it)) {
+            Some(rest) if *purpose == Purpose::OwnFormatted || rest.as_os_str().is_empty() => {
+                return Ok(true);
+            }
+            Some(_) => above.push((*id, own.join(META_PROPERTIES))),
+            None => {}
+        }
+    }
+    let Some((formatted, _)) = above.iter().find(|it| it.1.exists()) else {
+        return Ok(false);
+    };
+    for held in HELD
+        .write()
+        .iter_mut()
+        .filter(|it| it.0 == *formatted && it.2 == Purpose::Own)
+    {
+        held.2 = Purpose::OwnFormatted;
+    }
+    Ok(true)
+}
+
+/// Like [`check`] for an entry that is moved or removed. If it is a directory, the locks of those below it count too.
+pub(super) fn check_tree(path: &Path) -> io::Result<()> {
+    if is_in_own_directory(parent(path))? && is_in_own_directory(path)? {
+        return Ok(());
+    }
+    if !fs::symlink_metadata(path).is_ok_and(|it| it.is_dir()) {
+        return check(parent(path));
+    }
+    check_above(path)?;
+    let mut unvisited = vec![path.to_owned()];
+    while let Some(directory) = unvisited.pop() {
+        for entry in fs::read_dir(&directory)? {
+            let entry = entry?;
+            unvisited.extend(entry.file_type()?.is_dir().then(|| entry.path()));
+        }
+        check_each(&[directory])?;
+    }
+    Ok(())
 }
 
 /// Like [`check`], but ignores the lock of the directory itself.

@@ -148,8 +148,7 @@ impl FileSystem for OsFileSystem {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        held::check(from)?;
-        held::check(held::parent(from))?;
+        held::check_tree(from)?;
         held::check(held::parent(to))?;
         fs::rename(from, to)
     }
@@ -160,7 +159,7 @@ impl FileSystem for OsFileSystem {
     }
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
-        held::check(path)?;
+        held::check_tree(path)?;
         with_room(|| release::remove_large_files(path))?;
         with_room(|| fs::remove_dir_all(path))
     }
