@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ottla_records::AnyBatch;
+use ottla_records::{AnyBatch, AnyHeader, HEADER_LEN};
 use ottla_storage::{
     broker::BatchFile,
     fs::{Access, FileSystem as _, OsFileSystem},
@@ -21,6 +21,8 @@ const MAGIC_AT: usize = 16;
 const NEWEST: i8 = 2;
 /// Size of the smallest record, of format 0.
 const SMALLEST: i32 = 14;
+/// A larger batch is loaded only if its end looks right, since its size may be the damage.
+const PLAUSIBLE_BYTES: u64 = 64 << 20;
 
 const CORRUPT: &str = "org.apache.kafka.common.errors.CorruptRecordException";
 
@@ -88,6 +90,19 @@ impl Segment {
             return Ok(None);
         }
         let positions = bytes.start..bytes.start + len;
+        let next = positions.end..positions.end + HEADER_LEN as u64;
+        if len > PLAUSIBLE_BYTES
+            && len < available
+            && AnyHeader::parse(self.batches.bytes(next)).is_err()
+            && !self.batches.is_blank_from(positions.end)
+        {
+            let path = self.path.display();
+            let text = format!(
+                "Found record size {size} at position {} in file {path}, but no batch follows it.",
+                bytes.start
+            );
+            return Err(Exception::new(CORRUPT, text));
+        }
         self.batches.bytes(positions.clone());
         self.check()?;
         let mut whole = self.batches.bytes(positions);
