@@ -60,6 +60,8 @@ class Trial:
         choose = random.Random(seed)
         self.node.start(120)
         process.run([*self.client, "create"], 120)
+        # This waits until the server has created the directories.
+        self.consume(committed=True)
         for ending in ENDINGS:
             with self.writing(choose.randrange(10**6), 400) as writer:
                 process.wait_until(lambda: self.read_beside(writer), 300, "the writer ends")
@@ -100,7 +102,7 @@ class Trial:
     def read(self, topic: str, committed: bool) -> tuple[int, int, list[str]]:
         """The start offset, the end offset and the records."""
         options = [] if committed else ["--uncommitted"]
-        heading, *lines = process.run([self.example, *options, self.node.data / f"{topic}-0"], 60).decode().splitlines()
+        heading, *lines = process.run([self.example, *options, self.node.data / f"{topic}-0"], 60).splitlines()
         start, end = map(int, heading.rpartition(" ")[2].split(".."))
         return start, end, lines
 

@@ -29,7 +29,7 @@ pub use error::ReaderError;
 pub(crate) use patched::Extent;
 
 use super::{
-    damage::walk::{epoch_of, offsets_of},
+    damage::walk::epoch_of,
     epochs::{self, Epochs},
     index::TimeEntry,
     synced_end::SyncedEnd,
@@ -48,6 +48,8 @@ pub(crate) struct Stored {
     pub(crate) high_watermark: Offset,
     /// Whether a process has the log open, so that its last batch may be half written.
     pub(crate) is_in_use: bool,
+    /// When the log start offset was stored, if a broker is running that may have raised it since. `i64::MIN` if it never was.
+    pub(crate) start_stored_ms: Option<i64>,
     /// The bytes of the journal that continue the segments.
     pub(crate) journaled: Vec<Extent>,
     /// The highest offset at which the journal has batches that do not continue them.
@@ -66,6 +68,8 @@ pub(crate) struct OfflineLog {
     pub(crate) end: Offset,
     /// The reason why records after the end are missing, if some are.
     lacks_end: Option<&'static str>,
+    /// The offset that the log is known to have reached.
+    known_end: Offset,
 }
 
 impl OfflineLog {
@@ -80,25 +84,11 @@ impl OfflineLog {
         let known_end = synced_end
             .max(stored.recovery_point)
             .max(stored.high_watermark);
-        let first_epoch = directory::read(&**fs, &dir.join(epochs::FILE_NAME))
-            .map_err(ReaderError::of(dir))?
-            .and_then(|it| Epochs::parse(&it)?.entries().first().copied());
         let mut files = Files::list(fs, dir, &stored.journaled)?;
         files.find_end(known_end, stored.is_in_use)?;
         let files = Arc::new(files);
-        let mut start = stored.log_start.max(files.first_offset());
-        if let Some((epoch, offset)) = first_epoch.filter(|it| stored.is_in_use && it.1 > start) {
-            // Apache Kafka stores its log start only once a minute, but cuts the first epoch at once. An epoch that begins after one
-            // of its own batches was cut in that way.
-            let before = Batches::new(&files, offset.plus(-1)).next(|step| match step {
-                Step::Batch(batch) => Some(batch.header()),
-                Step::Lost(_) => None,
-            })?;
-            let is_cut = before
-                .flatten()
-                .is_some_and(|it| offsets_of(&it).start < offset && epoch_of(&it) == Some(epoch));
-            start = if is_cut { offset } else { start };
-        }
+        let stored_start = stored.log_start.max(files.first_offset());
+        let start = stored_start.max(unstored_start(&files, stored)?.unwrap_or(stored_start));
         let end = files.end.max(start);
         let open = transactions::first_open(&files, stored.recovery_point)?;
         let is_short = Incomplete::read(&**fs, dir)
@@ -111,7 +101,7 @@ impl OfflineLog {
         } else if stored.is_journal_damaged {
             Some("the journal of the log directory is damaged, and may have had later records")
         } else {
-            let is_short = is_short || files.lacks_last;
+            let is_short = is_short || files.lacks_last || known_end > end;
             is_short.then_some("the log had later records, which are missing")
         };
         Ok(Self {
@@ -120,6 +110,7 @@ impl OfflineLog {
             last_stable: open.map_or(end, |it| it.clamp(start, end)),
             end,
             lacks_end,
+            known_end: known_end.max(end),
         })
     }
 
@@ -136,6 +127,8 @@ impl OfflineLog {
             let earlier = self
                 .files
                 .last_entry(segment, Kind::TimeIndex, is_earlier)?;
+            // The index of a compacted successor would lead past records that this segment still has.
+            let earlier = earlier.filter(|_| self.files.is_in_place(segment));
             let from = segment
                 .offsets
                 .start
@@ -177,10 +170,36 @@ impl OfflineLog {
             decompressor: Decompressor::new(),
             last_error: self
                 .lacks_end
-                .map(|it| self.files.damaged(self.end..self.end, it)),
+                .map(|it| self.files.damaged(self.end..self.known_end, it)),
             files: Arc::clone(&self.files),
         }
     }
+}
+
+/// The log start offset of a running Apache Kafka, if it is newer than the checkpoint. Kafka stores it only once a minute, but removes
+/// the leader epochs of deleted records at once. So records were deleted if they have an epoch, and the epochs begin after them.
+fn unstored_start(files: &Arc<Files>, stored: &Stored) -> Result<Option<Offset>, ReaderError> {
+    let Some(stored_ms) = stored.start_stored_ms else {
+        return Ok(None);
+    };
+    let path = files.dir.join(epochs::FILE_NAME);
+    let bytes = directory::read(&*files.fs, &path).map_err(ReaderError::of(&path))?;
+    let is_newer = files
+        .fs
+        .metadata(&path)
+        .is_ok_and(|it| it.modified_ms >= stored_ms);
+    let first = bytes.and_then(|it| Some(Epochs::parse(&it)?.entries().first()?.1));
+    let Some(first) = first.filter(|it| is_newer && *it > stored.log_start && *it <= files.end)
+    else {
+        return Ok(None);
+    };
+    let had_epoch = Batches::new(files, stored.log_start)
+        .until(first)
+        .next(|step| match step {
+            Step::Batch(batch) => epoch_of(&batch.header()).is_some_and(|it| it.0 >= 0),
+            Step::Lost(_) => false,
+        })?;
+    Ok((had_epoch == Some(true)).then_some(first))
 }
 
 /// A position in the records of a log.

@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeSet,
+    fmt::Display,
     io,
     path::{self, Path, PathBuf},
     sync::Arc,
@@ -9,14 +10,19 @@ use std::{
     time::Duration,
 };
 
-use ottla_types::{Offset, TopicPartition, text::Quoted};
+use ottla_types::{
+    Offset, TopicPartition,
+    text::{Quoted, joined},
+};
 use parking_lot::Mutex;
 
 use super::PartitionReader;
 use crate::{
     directory::{
         self, DirectoryError, LOCK, META_PROPERTIES, METADATA_LOG, OffsetCheckpoint,
-        PARTITION_METADATA, PartitionOffsets, Role, checkpoint, parse_name, start_copy,
+        PARTITION_METADATA, PartitionOffsets, Role, checkpoint,
+        kept::{KEPT, KeptFile},
+        parse_name, start_copy,
     },
     file_names::segment_paths,
     fs::{FileSystem, Metadata, OsFileSystem},
@@ -54,7 +60,7 @@ pub struct DirectoryReader {
     fs: Arc<dyn FileSystem>,
     path: PathBuf,
     partitions: BTreeSet<TopicPartition>,
-    /// The journal that was read last, with the properties that its file had.
+    /// The journal as it was first read, with the properties that its file had.
     journal: Mutex<Option<(Metadata, Option<Arc<Leftover>>)>>,
 }
 
@@ -119,10 +125,12 @@ impl DirectoryReader {
         let all = TopicPartition::new(topic, 0)..=TopicPartition::new(topic, i32::MAX);
         let found = Vec::from_iter(self.partitions.range(all).map(|it| it.partition.0));
         if found.is_empty() {
+            let topics = self.topics();
             let text = format!(
-                "{} has no partition of the topic {}",
+                "{} has no partition of the topic {}. {}",
                 self.path.display(),
-                Quoted(topic)
+                Quoted(topic),
+                listed("topics", &topics)
             );
             return Err(ReaderError::NotFound(text));
         }
@@ -136,8 +144,9 @@ impl DirectoryReader {
     pub fn partition(&self, topic: &str, partition: i32) -> Result<PartitionReader, ReaderError> {
         let name = TopicPartition::new(topic, partition);
         if !self.partitions.contains(&name) {
+            let others = listed("partitions", &self.partitions(topic)?);
             let text = format!(
-                "{} has no partition {partition} of the topic {}",
+                "{} has no partition {partition} of the topic {}. {others}",
                 self.path.display(),
                 Quoted(topic)
             );
@@ -180,20 +189,34 @@ impl DirectoryReader {
                     .copied(),
             )
         };
-        let high_watermark = offset(OffsetCheckpoint::HighWatermark)?;
+        let modified_ms = |path: PathBuf| {
+            self.fs
+                .metadata(&path)
+                .map_or(i64::MIN, |it| it.modified_ms)
+        };
+        let stored_ms = |which: OffsetCheckpoint| modified_ms(self.path.join(which.file_name()));
+        // Apache Kafka keeps the high watermark of a deleted topic until its next checkpoint.
+        let is_current =
+            stored_ms(OffsetCheckpoint::HighWatermark) >= modified_ms(dir.join(PARTITION_METADATA));
+        let high_watermark = offset(OffsetCheckpoint::HighWatermark)?.filter(|_| is_current);
+        let is_in_use = self.is_in_use()?;
         let mut stored = Stored {
+            start_stored_ms: (is_in_use && name.is_some())
+                .then(|| stored_ms(OffsetCheckpoint::LogStart)),
             log_start: offset(OffsetCheckpoint::LogStart)?.unwrap_or(Offset(0)),
             recovery_point: offset(OffsetCheckpoint::RecoveryPoint)?.unwrap_or(Offset(0)),
             high_watermark: high_watermark.unwrap_or(Offset(0)),
-            is_in_use: self.is_in_use()?,
+            is_in_use,
             journaled: Vec::new(),
             apart: None,
             is_journal_damaged: false,
         };
-        if let Some((name, journal)) = name.zip(self.journal()?) {
-            journal
-                .overlay(&name.to_string(), &mut stored)
-                .map_err(ReaderError::of(dir))?;
+        match name {
+            Some(name) if dir.ends_with(name.to_string()) => {
+                self.add_journal(&name.to_string(), &mut stored)?
+            }
+            Some(_) => {}
+            None => stored.log_start = stored.log_start.max(self.kept_start()?),
         }
         let log = OfflineLog::open(&self.fs, dir, &stored)?;
         if stored.journaled.is_empty() && stored.apart.is_none() {
@@ -232,29 +255,81 @@ impl DirectoryReader {
         }
     }
 
-    /// The journal that the next start would write back. The segments of a running broker have all of its journal's bytes.
+    /// The log start offset that a deleted topic's replica had, if this is the directory of one.
+    fn kept_start(&self) -> Result<Offset, ReaderError> {
+        let path = self.path.join(KEPT);
+        let Some(bytes) = directory::read(&*self.fs, &path).map_err(ReaderError::of(&path))? else {
+            return Ok(Offset(0));
+        };
+        let unknown = || {
+            ReaderError::reading(&path)(io::Error::other(
+                "it is damaged, or has an unknown version",
+            ))
+        };
+        KeptFile::parse(&bytes)
+            .map(|it| it.start)
+            .ok_or_else(unknown)
+    }
+
+    /// Adds the bytes that only the journal has for the partition directory `name`.
+    fn add_journal(&self, name: &str, stored: &mut Stored) -> Result<(), ReaderError> {
+        let Some(journal) = self.journal()? else {
+            return Ok(());
+        };
+        let added = journal.overlay(name, stored);
+        // A lock does not show that the journal was written back: a broker may be starting, or a program may have opened a log.
+        let is_left_over = self.journal()?.is_some_and(|it| Arc::ptr_eq(&it, &journal));
+        if stored.is_in_use || !is_left_over {
+            stored.apart = None;
+            stored.is_journal_damaged = false;
+        }
+        if !is_left_over {
+            stored.journaled.clear();
+            return Ok(());
+        }
+        added.map_err(ReaderError::of(&self.path))
+    }
+
+    /// The journal, unless it has changed since it was first read. A broker is running then, and its segments have all of the journal's bytes.
     fn journal(&self) -> Result<Option<Arc<Leftover>>, ReaderError> {
         let path = self.path.join(JOURNAL);
-        let metadata = match self.fs.metadata(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Ok(_) if self.is_in_use()? => return Ok(None),
-            metadata => metadata.map_err(ReaderError::reading(&path))?,
+        let inspect = || match self.fs.metadata(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            metadata => metadata.map(Some).map_err(ReaderError::reading(&path)),
         };
-        let mut last = self.journal.lock();
-        if last.as_ref().is_none_or(|it| it.0 != metadata) {
-            let found = match Leftover::read(&self.fs, &path).map_err(ReaderError::of(&path))? {
-                Some(it) if !it.is_outdated().map_err(ReaderError::of(&path))? => {
-                    Some(Arc::new(it))
-                }
-                _ => None,
+        let mut first = self.journal.lock();
+        if first.is_none()
+            && let Some(metadata) = inspect()?
+        {
+            let journal = match Leftover::read(&self.fs, &path) {
+                Err(_) if inspect()? != Some(metadata) => None,
+                read => read.map_err(ReaderError::of(&path))?,
             };
-            *last = Some((metadata, found));
+            *first = Some((metadata, journal.map(Arc::new)));
         }
-        Ok(last.as_ref().and_then(|it| it.1.clone()))
+        let now = inspect()?;
+        Ok(first
+            .as_ref()
+            .filter(|it| Some(it.0) == now)
+            .and_then(|it| it.1.clone()))
     }
 
     fn has(&self, dir: &Path, name: &str) -> bool {
         self.fs.metadata(&dir.join(name)).is_ok()
+    }
+}
+
+/// A sentence that names the first of the topics or partitions in a directory.
+fn listed(kind: &str, all: &[impl Display]) -> String {
+    const MOST: usize = 20;
+    match all.split_at_checked(MOST).filter(|it| !it.1.is_empty()) {
+        Some((first, rest)) => format!(
+            "It has the {kind} {} and {} more",
+            joined(first),
+            rest.len()
+        ),
+        None if all.is_empty() => format!("It has no {kind}"),
+        None => format!("It has the {kind} {}", joined(all)),
     }
 }
 
@@ -280,7 +355,9 @@ pub(super) fn open_partition(dir: &Path) -> Result<PartitionReader, ReaderError>
     }
     let name = dir.file_name().and_then(|it| parse_name(it.to_str()?));
     match (name, dir.parent()) {
-        (Some((name, Role::Current)), Some(parent)) if is_partition || !own.has(dir, LOCK) => {
+        (Some((name, Role::Current | Role::Future)), Some(parent))
+            if is_partition || !own.has(dir, LOCK) =>
+        {
             DirectoryReader::unlisted(own.fs, parent).read(dir, Some(&name))
         }
         _ => own.read(dir, None),

@@ -3,8 +3,15 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
+use ottla_types::{LeaderEpoch, Uuid};
+
 use super::*;
-use crate::{EventLog, Keep, Record};
+use crate::{
+    EventLog, Keep, Log, LogConfig, OpenState, Record, RecordDraft,
+    directory::partition_metadata,
+    fs::{FileSystem as _, OsFileSystem},
+    journal::{Journal, JournalConfig},
+};
 
 fn values(reader: &PartitionReader) -> Vec<String> {
     let text = |it: Result<Event, _>| String::from_utf8(it.unwrap().value.unwrap()).unwrap();
@@ -97,4 +104,73 @@ fn a_wrong_directory_or_name_is_refused_with_the_right_call() {
     ));
     real::remove_dir_all(home.path().join("a.b-c-7")).unwrap();
     data.partition("a.b-c", 7).unwrap_err();
+}
+
+/// A locked log directory, and its log `t-0` with one record in each of the leader epochs 0, 0 and 2.
+fn running(data: &Path) -> (impl Sized, Log) {
+    let lock = OsFileSystem.lock(&data.join(".lock")).unwrap();
+    let opened = Log::open(
+        Arc::new(OsFileSystem),
+        data.join("t-0"),
+        LogConfig::default(),
+        OpenState::default(),
+    );
+    let log = opened.unwrap().0;
+    for (epoch, value) in [(0, "a"), (0, "b"), (2, "c")] {
+        log.assign_epoch(LeaderEpoch(epoch)).unwrap();
+        log.append(
+            Now::default(),
+            &[RecordDraft::new(
+                Now::default().wall,
+                None,
+                Some(value.as_bytes()),
+            )],
+        )
+        .unwrap();
+    }
+    (lock, log)
+}
+
+#[test]
+fn beside_apache_kafka_the_first_epoch_tells_a_log_start_that_is_not_stored_yet() {
+    let data = tempfile::tempdir().unwrap();
+    let (_lock, log) = running(data.path());
+    for (epochs, expected) in [("2\n0 0\n2 2", 0), ("2\n0 1\n2 2", 1), ("1\n2 2", 2)] {
+        real::write(
+            log.dir().join("leader-epoch-checkpoint"),
+            format!("0\n{epochs}\n"),
+        )
+        .unwrap();
+        assert_eq!(
+            PartitionReader::open(log.dir()).unwrap().start_offset(),
+            expected
+        );
+    }
+    let mut checkpoint =
+        real::File::create(data.path().join("log-start-offset-checkpoint")).unwrap();
+    std::io::Write::write_all(&mut checkpoint, b"0\n0\n").unwrap();
+    checkpoint
+        .set_modified(UNIX_EPOCH + Duration::from_secs(1 << 33))
+        .unwrap();
+    assert_eq!(PartitionReader::open(log.dir()).unwrap().start_offset(), 0);
+}
+
+#[test]
+fn a_journal_that_is_not_written_back_counts_although_the_directory_is_locked() {
+    let data = tempfile::tempdir().unwrap();
+    let (_lock, log) = running(data.path());
+    let config = JournalConfig {
+        bytes_min: 1,
+        bytes_max: 1 << 20,
+        log_bytes_max: 1 << 20,
+    };
+    let journal = Arc::new(Journal::new(Arc::new(OsFileSystem), data.path(), config));
+    journal.make(1, &[Uuid([9; 16])], |_| ()).unwrap();
+    partition_metadata::write(&OsFileSystem, log.dir(), Uuid([1; 16])).unwrap();
+    journal.commit(&[(&log, Uuid([1; 16]))]);
+    real::write(log.dir().join("00000000000000000000.log"), "").unwrap();
+    assert_eq!(
+        values(&PartitionReader::open(log.dir()).unwrap()),
+        ["a", "b", "c"]
+    );
 }

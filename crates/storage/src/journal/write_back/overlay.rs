@@ -17,8 +17,8 @@ use crate::{
 
 impl Leftover {
     /// Whether Apache Kafka has used the directory since the journal was written. Only a metadata log in the same directory can tell.
-    pub(crate) fn is_outdated(&self) -> Result<bool, DirectoryError> {
-        let properties = meta_properties(&*self.fs, &self.directory)?.filter(|_| !self.is_empty());
+    fn is_outdated(&self) -> Result<bool, DirectoryError> {
+        let properties = meta_properties(&*self.fs, &self.directory)?;
         let Some((node, id)) = properties.and_then(|it| Some((it.node_id?, it.directory_id)))
         else {
             return Ok(false);
@@ -66,6 +66,10 @@ impl Leftover {
                 }
                 _ => {}
             }
+        }
+        if (!stored.journaled.is_empty() || stored.apart.is_some()) && self.is_outdated()? {
+            stored.journaled.clear();
+            stored.apart = None;
         }
         stored.journaled.sort_by_key(|it| (it.segment, it.position));
         Ok(())

@@ -85,7 +85,13 @@ impl Batches {
                         offsets.start.max(self.unread.start)..offsets.end.min(self.unread.end);
                     (offsets, (!lost.is_empty()).then_some(Step::Lost(lost)))
                 }
-                None => (segment.offsets.clone(), None),
+                None => {
+                    let rest = file.0.offsets.clone();
+                    let lost = rest.start.max(self.unread.start)..rest.end.min(self.unread.end);
+                    let is_cut =
+                        !lost.is_empty() && self.files.is_indexed_from(segment, rest.start)?;
+                    (segment.offsets.clone(), is_cut.then_some(Step::Lost(lost)))
+                }
             };
             let is_unread = self.unread.start < offsets.end && offsets.start < self.unread.end;
             self.unread.start = self.unread.start.max(offsets.end);

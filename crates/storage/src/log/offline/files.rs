@@ -22,7 +22,7 @@ use crate::{
     log::{
         BatchFile, FilePart,
         damage::walk::offsets_of,
-        index::{Entry, OffsetEntry, OnDisk},
+        index::{Entry, OffsetEntry, OnDisk, TimeEntry},
     },
 };
 
@@ -114,7 +114,8 @@ impl Files {
         });
         last.is_short = false;
         let mut file = self.open(&last, Offset(i64::MAX))?;
-        let mut len = file.0.bytes.start;
+        let first = file.0.bytes.start;
+        let mut len = first;
         let mut end = last.offsets.start;
         loop {
             // In a preallocated file, a writer may add intact batches after one that was just seen half written.
@@ -124,18 +125,24 @@ impl Files {
             }
             match file.next_part() {
                 Some(FilePart::Batch { position, batch }) => {
+                    let offsets = offsets_of(&batch.header());
+                    // No checksum covers a base offset. It is damaged if the batch would otherwise end where the log is known to.
+                    let unmoved_end = end.plus(offsets.end.0 - offsets.start.0);
+                    let is_end_known = position == len && (position > first || first == 0);
+                    if is_end_known && unmoved_end == known_end && offsets.end > known_end {
+                        break;
+                    }
                     len = position.saturating_add(batch.bytes().len().saturate());
-                    end = batch.header().last_offset().next();
+                    end = offsets.end;
                 }
                 Some(FilePart::Damage { .. }) => {}
                 None => break,
             }
         }
         self.check(&last, &file)?;
-        self.end = end.max(known_end);
+        self.end = end;
         last.len = len;
         last.offsets.end = self.end;
-        last.is_short = true;
         self.segments.push(last);
         Ok(())
     }
@@ -185,6 +192,38 @@ impl Files {
             }
         }
         Ok(batches)
+    }
+
+    /// Whether the file with the segment's name is still the one that was listed, so that its indexes describe that one.
+    pub(super) fn is_in_place(&self, segment: &Segment) -> bool {
+        let path = file_names::segment_path(&self.dir, segment.offsets.start.0);
+        let listed = segment.file.as_ref().filter(|it| it.path == path);
+        let is_last = segment.offsets.end == self.end;
+        listed
+            .zip(self.fs.metadata(&path).ok())
+            .is_some_and(|(listed, now)| {
+                now == listed.metadata || is_last && now.len >= segment.len
+            })
+    }
+
+    /// Whether an index of a segment has an entry for one of its offsets from `end` on, at which its batches have ended.
+    pub(super) fn is_indexed_from(
+        &self,
+        segment: &Segment,
+        end: Offset,
+    ) -> Result<bool, ReaderError> {
+        let offset = |relative: u32| segment.offsets.start.plus(relative.into());
+        let is_own = |relative| offset(relative) < segment.offsets.end;
+        let by_offset = self.last_entry(segment, Kind::OffsetIndex, |it: &OffsetEntry| {
+            it.position > 0 && is_own(it.relative)
+        })?;
+        let by_time = self.last_entry(segment, Kind::TimeIndex, |it: &TimeEntry| {
+            it.timestamp > 0 && is_own(it.relative)
+        })?;
+        let last = by_offset
+            .map(|it| it.relative)
+            .max(by_time.map(|it| it.relative));
+        Ok(last.is_some_and(|it| offset(it) >= end) && self.is_in_place(segment))
     }
 
     fn reopen(&self, listed: &Listed) -> Result<Arc<dyn File>, ReaderError> {

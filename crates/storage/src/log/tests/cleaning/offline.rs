@@ -252,3 +252,45 @@ fn records_whose_marker_is_damaged_are_not_taken_for_committed() {
     overwrite(&fs, 0, marker_at + 65, b"?");
     assert_eq!(items(&reader(&fs)), [Err((0, 1)), Err((1, 2)), Ok(2)]);
 }
+
+#[test]
+fn an_index_shows_that_a_segment_without_a_list_was_shortened() {
+    for kept in [0, 1] {
+        let fs = disk();
+        let log = open_small(&fs);
+        for time in 1..=4 {
+            try_append(&log, &batch(&["value"], time), EPOCH).unwrap();
+            if time == 2 {
+                roll(&log);
+            }
+        }
+        let size = log.segments()[0].1;
+        log.close_clean().unwrap();
+        fs.remove_file(&Path::new(DIR).join(file_names::SEGMENT_LIST))
+            .unwrap();
+        let file = fs.open(&file_names::segment_path(DIR.as_ref(), 0), Access::Write);
+        file.unwrap().set_len(size / 2 * kept).unwrap();
+        assert!(items(&reader(&fs)).ends_with(&[Err((kept, 2)), Ok(2), Ok(3)]));
+    }
+}
+
+#[test]
+fn neither_a_damaged_base_offset_nor_a_checkpoint_raises_the_end() {
+    let fs = disk();
+    let size = six_batches(&fs).segments()[2].1;
+    overwrite(&fs, 4, size / 2 + 4, &[1]);
+    store(&fs, "replication", 6);
+    assert_eq!(items(&reader(&fs))[4..], [Ok(4), Err((5, 6))]);
+    assert_eq!(reader(&fs).end_offset(), 5);
+}
+
+#[test]
+fn the_high_watermark_of_an_earlier_topic_is_ignored() {
+    let fs = disk();
+    store(&fs, "replication", 100);
+    fs.set_now_ms(5000);
+    six_batches(&fs);
+    crate::directory::partition_metadata::write(&fs, DIR.as_ref(), ottla_types::Uuid([1; 16]))
+        .unwrap();
+    assert_eq!(items(&reader(&fs)), Vec::from_iter((0..6).map(Ok)));
+}
