@@ -310,12 +310,7 @@ fn describe(metadata: &fs::Metadata) -> Metadata {
 
 fn write_some(file: &fs::File, parts: &[IoSlice<'_>], offset: u64) -> io::Result<usize> {
     loop {
-        // The kernel copies the list of a vectored write.
-        let written = match parts {
-            [only] => rustix::io::pwrite(file, only, offset),
-            _ => rustix::io::pwritev(file, parts, offset),
-        };
-        match written {
+        match rustix::io::pwritev(file, parts, offset) {
             Err(Errno::INTR) => {}
             result => return Ok(result?),
         }
