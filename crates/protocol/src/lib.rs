@@ -197,7 +197,7 @@
 //! assert_eq!(request.topic_names, ["test.orders"]);
 //! ```
 //!
-//! They reach every field that holds a topic's name, and the names of config and ACL resources whose type is topic. The name
+//! Both methods reach every field that holds a topic's name, and the names of config and ACL resources whose type is topic. The name
 //! of a prefixed ACL is only the beginning of topic names. They do not reach:
 //!
 //! - null and empty names, and topics that a message identifies only by id;
@@ -206,6 +206,7 @@
 //! - names within bytes or text, other than the subscriptions and assignments of consumers in classic groups: an assignor's user
 //!   data, the request in an `Envelope`, records, unknown tags, config values and error messages.
 //!
+//! A name of over 32 KiB cannot be encoded, and leaves a classic group's subscription or assignment empty.
 //! Removing the topic of `next_cursor` in a DescribeTopicPartitions response removes the cursor, so the client stops at that
 //! page. The filter of a DescribeAcls request can be renamed, but not removed.
 //!

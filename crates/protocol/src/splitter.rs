@@ -142,7 +142,7 @@ fn checked_length(prefix: i32, limit: usize) -> Result<usize, FrameError> {
 /// between two frames. It reads no byte beyond the frame. For `limit`, see [`FrameSplitter::new`].
 ///
 /// # Errors
-/// Those of the stream; `UnexpectedEof` if it ends within a frame; `InvalidData` with a [`FrameError`] if the length is
+/// Any error of the stream; `UnexpectedEof` if it ends within a frame; `InvalidData` with a [`FrameError`] if the length is
 /// negative or above `limit`. Close the connection after any of them, including a timeout.
 pub fn read_frame(mut stream: impl Read, limit: usize) -> io::Result<Option<Bytes>> {
     let mut read_up_to = |length: usize| {

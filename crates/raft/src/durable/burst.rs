@@ -117,7 +117,7 @@ impl Collector {
     }
 
     /// Takes note of a request that this node sends.
-    pub(super) fn expect(&mut self, id: RequestId, request: &Request) {
+    pub(super) fn await_response(&mut self, id: RequestId, request: &Request) {
         let start = match request {
             Request::Fetch(fetch) => fetch.offset.0.cast_unsigned(),
             Request::FetchSnapshot(part) => part.position,

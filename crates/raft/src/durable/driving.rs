@@ -207,7 +207,7 @@ impl DurableNode {
             }
             Output::Send { id, to, request } => match to {
                 Destination::Node(to) => {
-                    self.collector.expect(id, &request);
+                    self.collector.await_response(id, &request);
                     self.send(to, None, id, Body::Request(request));
                 }
                 Destination::Bootstrap => return Ok(Some(Input::RequestFailed { id })),

@@ -56,7 +56,7 @@ pub(super) struct Entry {
 pub(super) enum Standing {
     #[default]
     Member = 0,
-    /// It replaces another directory, and has not caught up yet.
+    /// The directory replaces a lost one, and its node has not caught up yet.
     Joining = 1,
     /// Another voter has shown that it was wiped or reverted.
     Refused = 2,

@@ -35,7 +35,7 @@ pub(super) struct Mark {
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Lineage(pub(super) [Mark; RUN_COUNT]);
 
-/// One node's knowledge of a voter's directory.
+/// A node's record of how far another voter's directory has advanced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Witness {

@@ -8,7 +8,7 @@ use ottla_types::{LeaderEpoch, Offset};
 /// The most terms in a snapshot. A node whose last commit is older than all of them cannot be compared.
 pub(super) const TERM_COUNT_MAX: usize = 1 << 16;
 
-/// One leadership of one node.
+/// The period in which a node leads an epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Term {

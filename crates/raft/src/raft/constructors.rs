@@ -42,7 +42,7 @@ impl Raft {
     /// `first` guards the election that begins the log.
     ///
     /// # Panics
-    /// As [`Self::new`] does.
+    /// In the same cases as [`Self::new`].
     #[must_use]
     pub fn with_precautions(
         start: RaftStart,

@@ -52,7 +52,7 @@ impl Raft {
     /// `voter_changes` are as in [`RaftStart`](crate::machine::RaftStart).
     ///
     /// # Panics
-    /// As [`Self::new`] does.
+    /// In the same cases as [`Self::new`].
     pub fn replace_log(
         &mut self,
         log: LogState,

@@ -68,7 +68,8 @@ pub(crate) fn check(
     else {
         return Ok(false);
     };
-    let (copy, mut is_lowered) = (checkpoint::parse_offsets(&path, text)?, false);
+    let copy = checkpoint::parse_offsets(&path, text)?;
+    let mut is_lowered = false;
     for (name, offset) in offsets {
         let right = copy.get(name).copied().unwrap_or(Offset(0));
         if *offset > right {

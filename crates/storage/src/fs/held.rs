@@ -37,8 +37,17 @@ pub(super) enum Purpose {
     Claim,
 }
 
-/// The lock files that this process holds, each with its absolute directory. It is never locked during a system call.
-static HELD: RwLock<Vec<(FileId, PathBuf, Purpose)>> = RwLock::new(Vec::new());
+/// A lock file that this process holds.
+#[derive(Debug)]
+struct Held {
+    id: FileId,
+    /// The absolute path of the directory that has the file.
+    directory: PathBuf,
+    purpose: Purpose,
+}
+
+/// All lock files that this process holds. No thread keeps this list locked during a system call.
+static HELD: RwLock<Vec<Held>> = RwLock::new(Vec::new());
 
 /// The locks that the logs of this process share.
 static CLAIMED: Mutex<Vec<Weak<HeldLock>>> = Mutex::new(Vec::new());
@@ -87,7 +96,11 @@ impl HeldLock {
             let id = id_of(&lock.file().metadata()?);
             match fs::metadata(path) {
                 Ok(named) if id_of(&named) == id => {
-                    HELD.write().push((id, directory, purpose));
+                    HELD.write().push(Held {
+                        id,
+                        directory,
+                        purpose,
+                    });
                     let lock = Some(lock);
                     return Ok(Self { id, lock });
                 }
@@ -104,14 +117,14 @@ impl Drop for HeldLock {
         self.lock = None;
         // Another thread may have taken and listed the lock again by now.
         let mut held = HELD.write();
-        if let Some(index) = held.iter().position(|it| it.0 == self.id) {
+        if let Some(index) = held.iter().position(|it| it.id == self.id) {
             held.remove(index);
         }
     }
 }
 
 fn is_own(id: FileId) -> bool {
-    HELD.read().iter().any(|it| it.0 == id)
+    HELD.read().iter().any(|it| it.id == id)
 }
 
 fn goes_up(path: &Path) -> bool {
@@ -132,28 +145,30 @@ pub(super) fn check(directory: &Path) -> io::Result<()> {
     }
 }
 
-/// Whether a lock that this process has taken for itself covers `directory`. For a broker, this soon needs no look at the disk.
+/// Whether a lock that this process has taken for itself covers `directory`. Once a log directory is known to be formatted, this reads no file.
 fn is_in_own_directory(directory: &Path) -> io::Result<bool> {
     let directory = path::absolute(directory)?;
     let mut above = Vec::new();
-    for (id, own, purpose) in HELD.read().iter().filter(|it| it.2 != Purpose::Claim) {
-        match directory.strip_prefix(own).ok().filter(|it| !goes_up(it)) {
-            Some(rest) if *purpose == Purpose::OwnFormatted || rest.as_os_str().is_empty() => {
+    for own in HELD.read().iter().filter(|it| it.purpose != Purpose::Claim) {
+        match directory
+            .strip_prefix(&own.directory)
+            .ok()
+            .filter(|it| !goes_up(it))
+        {
+            Some(rest) if own.purpose == Purpose::OwnFormatted || rest.as_os_str().is_empty() => {
                 return Ok(true);
             }
-            Some(_) => above.push((*id, own.join(META_PROPERTIES))),
+            Some(_) => above.push(own.directory.clone()),
             None => {}
         }
     }
-    let Some((formatted, _)) = above.iter().find(|it| it.1.exists()) else {
+    let Some(formatted) = above.iter().find(|it| it.join(META_PROPERTIES).exists()) else {
         return Ok(false);
     };
-    for held in HELD
-        .write()
-        .iter_mut()
-        .filter(|it| it.0 == *formatted && it.2 == Purpose::Own)
-    {
-        held.2 = Purpose::OwnFormatted;
+    for held in HELD.write().iter_mut() {
+        if held.directory == *formatted && held.purpose == Purpose::Own {
+            held.purpose = Purpose::OwnFormatted;
+        }
     }
     Ok(true)
 }
@@ -190,8 +205,9 @@ fn check_each(directories: &[PathBuf]) -> io::Result<()> {
             .and_then(|it| Ok(!is_own(id_of(&it)) && platform::is_locked(&path)?));
         match is_foreign {
             Ok(true) => return Err(in_use(directory)),
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            Ok(false) | Err(_) => {}
+            Ok(false) => {}
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => return Err(error),
         }
     }
     Ok(())

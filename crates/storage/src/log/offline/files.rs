@@ -26,7 +26,7 @@ use crate::{
     },
 };
 
-/// One segment.
+/// A segment as the reader sees it: its file, and the bytes that the journal adds.
 #[derive(Debug)]
 pub(super) struct Segment {
     /// From its base offset to that of the next one.
