@@ -2,9 +2,12 @@
 
 import os
 import resource
+import subprocess
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import BinaryIO
 
 from . import process
 
@@ -18,10 +21,10 @@ class Cost:
     output: str
 
 
-def cost_of(argv: list[str]) -> Cost:
+def cost_of(argv: Sequence[str | Path], stdin: BinaryIO | None = None, stdout: BinaryIO | None = None) -> Cost:
     """Runs a command to its end. No other child process may end meanwhile."""
     before, start = _children_cpu(), time.monotonic()
-    output = process.run(argv, 600)
+    output = process.run(argv, 600, stdin=stdin or subprocess.DEVNULL, stdout=stdout)
     return Cost(time.monotonic() - start, _children_cpu() - before, output)
 
 

@@ -22,11 +22,12 @@ ROOT = Path(__file__).resolve().parents[3]
 TOOLS = ("load", "null-broker")
 
 
-def parser(description: str) -> argparse.ArgumentParser:
+def parser(description: str, with_tools: bool = True) -> argparse.ArgumentParser:
     result = argparse.ArgumentParser(description=description)
     result.add_argument("--ottla", type=Path, required=True, help="the path of the binary, such as that of a package")
     result.add_argument("--dir", type=Path, default=Path(tempfile.gettempdir()), help="a directory on the disk to measure (default %(default)s)")
-    result.add_argument("--tools", type=Path, help="a directory with `load` and `null-broker`. Without it, Cargo builds them")
+    if with_tools:
+        result.add_argument("--tools", type=Path, help="a directory with `load` and `null-broker`. Without it, Cargo builds them")
     return result
 
 
@@ -38,16 +39,21 @@ def set_up(options: argparse.Namespace, gigabytes: float) -> str:
     # Ottla reads settings from these variables.
     for name in [it for it in os.environ if it.startswith(("KAFKA_", "OTTLA_PROFILE")) or it == "CLUSTER_ID"]:
         del os.environ[name]
-    found = shutil.which(options.ottla.resolve()) or shutil.which(options.ottla)
-    if not found or not (version := process.run([found, "--version"], 60).strip()).startswith("ottla "):
-        raise Failure(f"--ottla {options.ottla} is not Ottla's binary")
-    options.ottla = Path(found).resolve()
-    options.tools = (options.tools or _build_tools()).resolve()
-    for name in TOOLS:
-        if not os.access(options.tools / name, os.X_OK):
-            raise Failure(f"there is no program {options.tools / name}")
+    options.ottla = find_ottla("--ottla", options.ottla)
+    if "tools" in options:
+        options.tools = (options.tools or _build_tools()).resolve()
+        for name in TOOLS:
+            if not os.access(options.tools / name, os.X_OK):
+                raise Failure(f"there is no program {options.tools / name}")
     memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 1e9
-    return f"`{version}` on {len(os.sched_getaffinity(0))} cores ({platform.machine()}), {memory:.0f} GB of memory and {file_system}."
+    return f"`{_version(options.ottla)}` on {len(os.sched_getaffinity(0))} cores ({platform.machine()}), {memory:.0f} GB of memory and {file_system}."
+
+
+def find_ottla(option: str, binary: Path) -> Path:
+    found = shutil.which(binary.resolve()) or shutil.which(binary)
+    if not found or not _version(Path(found)).startswith("ottla "):
+        raise Failure(f"{option} {binary} is not Ottla's binary")
+    return Path(found).resolve()
 
 
 def run(main: Callable[[], None]) -> None:
@@ -66,6 +72,10 @@ def run(main: Callable[[], None]) -> None:
         sys.exit(f"{Path(sys.argv[0]).name}: {failure}")
     finally:
         process.end_all()
+
+
+def _version(binary: Path) -> str:
+    return process.run([binary, "--version"], 60).strip()
 
 
 def _build_tools() -> Path:
