@@ -7,27 +7,27 @@ import tempfile
 from pathlib import Path
 
 from lab import process, servers
-from lab.apache import HERE, TOOLS, Apache, cache_folder
+from lab.apache import TOOLS, cache_folder
+from lab.bench.clusters import ShippedApache
 from lab.timing import Cost, cost_of
 
 CLASSES = TOOLS | {"kafka-consumer-perf-test": "org.apache.kafka.tools.ConsumerPerformance"}
 DESCRIBES = ["topics --describe", "consumer-groups --describe --all-groups", "configs --describe --entity-type topics"]
 RECORD_BYTES = 1000
+SMALL_RECORDS = 1000
 
 
 class Tools:
     def __init__(self, ottla: Path, bootstrap: str, rounds: int) -> None:
         self.ottla, self.bootstrap, self.rounds = ottla, bootstrap, rounds
-        # The options of Apache Kafka's kafka-run-class.sh.
-        self.java = ["java", "-Xmx512M", "-XX:+UseG1GC", "-cp", f"{Apache(cache_folder()).fetch()}/*"]
-        self.java.append(f"-Dlog4j2.configurationFile={HERE / 'kafka' / 'log4j2.yaml'}")
+        self.apache = ShippedApache(cache_folder())
 
     def ours(self, line: str) -> Cost:
         return cost_of([str(self.ottla), *line.split(), "--bootstrap-server", self.bootstrap])
 
     def apaches(self, line: str) -> Cost:
         name, *arguments = line.split()
-        return cost_of([*self.java, CLASSES[f"kafka-{name}"], *arguments, "--bootstrap-server", self.bootstrap])
+        return cost_of(self.apache.shipped_tool(CLASSES[f"kafka-{name}"], *arguments, "--bootstrap-server", self.bootstrap))
 
     def medians(self, line: str, field: str) -> tuple[float, float]:
         """The median of one field of the cost, for our tool and for Apache's."""
@@ -60,23 +60,24 @@ def compare_perf_tools(tools: Tools, records: int) -> None:
         f"consumer-perf-test {load}",
     ):
         ours, apaches = (records * RECORD_BYTES / 1e6 / cpu for cpu in tools.medians(line, "cpu"))
-        print(f"{line.split()[0]:45} {ours:8.0f} {apaches:8.0f}  {ours / apaches:.1f}")
+        print(f"{line.split()[0]:45} {ours:8.1f} {apaches:8.1f}  {ours / apaches:.1f}")
+    tools.ours("topics --delete --topic load")
+    tools.ours("topics --purge --topic load")
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--ottla", type=Path, required=True, help="a release build")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--records", type=int, default=1_000_000, help="for each run of a perf tool")
+    parser.add_argument("--records", type=int, default=1_000_000, help="for each large run of a perf tool")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="ottla-tool-speed-") as work:
         try:
             node = servers.OttlaNode(options.ottla, Path(work))
             node.start()
             tools = Tools(options.ottla, node.bootstrap, options.rounds)
-            compare_perf_tools(tools, options.records)
-            tools.ours("topics --delete --topic load")
-            tools.ours("topics --purge --topic load")
+            for records in (SMALL_RECORDS, options.records):
+                compare_perf_tools(tools, records)
             for added in (range(1), range(1, 100)):
                 add_topics(tools, added)
                 compare_describes(tools, added.stop)

@@ -14,11 +14,23 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from lab.bench import command
-from lab.bench.features import stage, table, tools
+from lab.bench.features import (
+    compaction,
+    console,
+    registry,
+    rest_proxy,
+    schemas,
+    stage,
+    table,
+    tools,
+    upkeep,
+)
 from lab.bench.features.load import Load, measure
-from lab.process import Failure
+from lab.client_parity.wire import Unavailable
+from lab.process import Failure, Skipped
 
-LOADS = [*tools.LOADS]
+# Compaction comes last, because its nodes keep polling for work until the end.
+LOADS = [*tools.LOADS, *schemas.LOADS, *console.LOADS, *rest_proxy.LOADS, *registry.LOADS, *upkeep.LOADS, *compaction.LOADS]
 SIZES = ("small", "large")
 LARGE_GIGABYTES = 12
 
@@ -62,7 +74,7 @@ def main() -> None:
             for load in options.only:
                 try:
                     result = measure(load, place, options.rounds, before)
-                except Failure as failure:
+                except (Failure, Skipped, Unavailable) as failure:
                     print(f"{load.name} ({size}) has failed: {failure}", file=sys.stderr, flush=True)
                     failed.append(f"{load.name} ({size})")
                 else:

@@ -17,7 +17,6 @@ public final class Interop {
             case "sequence" -> Sequence.run(rest.get(0), Integer.parseInt(rest.get(1)), Path.of(rest.get(2)));
             case "read" -> Read.run(rest.get(0), Path.of(rest.get(1)));
             case "versions" -> Versions.run(rest.get(0), Path.of(rest.get(1)));
-            case "keyed" -> Keyed.run(rest.get(0), rest.get(1), Integer.parseInt(rest.get(2)), rest.get(3));
             case "acked" -> Acked.run(rest.get(0), rest.get(1), Path.of(rest.get(2)));
             case "send" -> Stream.send(rest.get(0), rest.get(1), Integer.parseInt(rest.get(2)), rest.get(3));
             case "follow" -> Stream.follow(rest.get(0), rest.get(1), rest.get(2), rest.get(3));

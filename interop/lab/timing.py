@@ -2,12 +2,9 @@
 
 import os
 import resource
-import subprocess
 import time
-from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import BinaryIO
 
 from . import process
 
@@ -21,11 +18,11 @@ class Cost:
     output: str
 
 
-def cost_of(argv: Sequence[str | Path], stdin: BinaryIO | None = None, stdout: BinaryIO | None = None) -> Cost:
+def cost_of(argv: list[str]) -> Cost:
     """Runs a command to its end. No other child process may end meanwhile."""
-    before, start = _children_cpu(), time.monotonic()
-    output = process.run(argv, 600, stdin=stdin or subprocess.DEVNULL, stdout=stdout)
-    return Cost(time.monotonic() - start, _children_cpu() - before, output)
+    before, start = children_cpu(), time.monotonic()
+    output = process.run(argv, 600)
+    return Cost(time.monotonic() - start, children_cpu() - before, output)
 
 
 def cpu_of(pid: int) -> float:
@@ -34,6 +31,7 @@ def cpu_of(pid: int) -> float:
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def _children_cpu() -> float:
+def children_cpu() -> float:
+    """The CPU seconds of all child processes that have ended."""
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
     return usage.ru_utime + usage.ru_stime

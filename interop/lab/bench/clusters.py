@@ -26,6 +26,10 @@ class ShippedApache(Apache):
         options.append("-XX:-UseDynamicNumberOfCompilerThreads")
         return [*self._java(*options), TOOLS["kafka-server-start"], str(properties)]
 
+    def shipped_tool(self, main: str, *arguments: str) -> list[str]:
+        """The command line of a tool's main class, with the options of kafka-run-class.sh."""
+        return [*self._java("-Xmx512M", "-XX:+UseG1GC"), main, *arguments]
+
 
 class BenchCluster(Cluster):
     def __init__(self, server: str, ottla: Path, home: Path, settings: Sequence[str], directories: Sequence[int] = (1, 1, 1)) -> None:

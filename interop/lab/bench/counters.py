@@ -50,9 +50,16 @@ def resident_megabytes(pids: Sequence[int]) -> float:
     return sum(_field(Path(f"/proc/{pid}"), "VmRSS") for pid in pids) * 1024 / 1e6
 
 
+def peak_megabytes(pid: int) -> float:
+    """The most resident memory that a process has had; 0 if it has ended."""
+    return _field(Path(f"/proc/{pid}"), "VmHWM") * 1024 / 1e6
+
+
 def _field(thread: Path, name: str) -> int:
     """A number in the status of a thread; 0 if the thread has ended."""
     try:
-        return int(re.findall(rf"^{name}:\s*(\d+)", (thread / "status").read_text(), re.MULTILINE)[0])
+        status = (thread / "status").read_text()
     except (FileNotFoundError, ProcessLookupError):
         return 0
+    # The status of a process that has ended, but was not yet waited for, has no figures about memory.
+    return int(found[1]) if (found := re.search(rf"^{name}:\s*(\d+)", status, re.MULTILINE)) else 0

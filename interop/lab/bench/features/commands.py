@@ -6,18 +6,17 @@ import hashlib
 import os
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 
 from ... import process
 from ...process import Failure
-from ...timing import cost_of
 from .. import disk
 from .data import Lines
-from .load import Sample, expect
+from .load import Sample, expect, timed
 from .stage import TIMEOUT_S, Argv, Site, Stage
 
 PARTITION = re.compile(rb'"partition":(\d+)')
@@ -51,13 +50,13 @@ def save(argv: Argv, path: Path) -> Path:
 @contextmanager
 def printed(stage: Stage, argv: Argv) -> Iterator[Path]:
     """A temporary file with the command's output."""
-    path = save(argv, stage.work / stage.unique("output"))
+    path = save(argv, stage.new_path("output"))
     yield path
     path.unlink()
 
 
 @cache
-def _output_of(stage: Stage, argv: Argv) -> Output:
+def output_of(stage: Stage, argv: Argv) -> Output:
     with printed(stage, argv) as path:
         return summarize(path)
 
@@ -67,28 +66,33 @@ def _bytes_written() -> int:
     return int(re.findall(r"wchar: (\d+)", Path("/proc/self/io").read_text())[0])
 
 
-def reading(stage: Stage, argv: Argv, wanted: Lines | int) -> Sample:
+def reading(stage: Stage, argv: Argv, wanted: Lines | int, servers: Sequence[int] = ()) -> Sample:
     """Times a command that must print the wanted lines, or that number of lines.
 
     A first run is checked in full, and not timed. Timed runs print to /dev/null, because a file or a pipe would cost more than
     some of the commands, and must write at least as many bytes as the first run.
     """
-    output = _output_of(stage, argv)
+    output = output_of(stage, argv)
     expect(f"the lines of {process.describe(argv)}", output.lines if isinstance(wanted, Lines) else output.lines.count, wanted)
     before = _bytes_written()
     with open(os.devnull, "wb") as nowhere:
-        cost = cost_of(argv, stdout=nowhere)
+        sample = timed(lambda: process.run(argv, TIMEOUT_S, stdout=nowhere), servers)
     if (written := _bytes_written() - before) < output.size:
         raise Failure(f"{process.describe(argv)} has written {written} of {output.size} bytes")
-    return Sample(wall=cost.elapsed, cpu=cost.cpu, digest=output.digest)
+    return replace(sample, digest=output.digest)
 
 
 def consume(site: Site, binary: Path, topic: str, *options: str) -> Argv:
     return (binary, "consume", topic, "-b", site.node.bootstrap, "--until-end", *options)
 
 
-def values_in(stage: Stage, site: Site, topic: str, *options: str) -> Lines:
-    with printed(stage, consume(site, site.binary, topic, *options)) as path:
+def kcat_consume(stage: Stage, site: Site, topic: str, count: int, *options: str) -> Argv:
+    """A count ends kcat at the last record, while its option -e would wait for one more fetch."""
+    return stage.kcat(site.node, "-C", "-q", "-t", topic, "-o", "beginning", "-c", str(count), *options)
+
+
+def values_in(stage: Stage, site: Site, topic: str) -> Lines:
+    with printed(stage, consume(site, site.binary, topic)) as path:
         return Lines.in_file(path)
 
 
@@ -96,6 +100,7 @@ def writing(stage: Stage, command: Callable[[str], Argv], source: Path, wanted: 
     """Times the command for a new topic, with `source` as its input. The topic must then hold the wanted values, or that number of records."""
     with stage.topic(stage.site) as topic, source.open("rb") as lines:
         disk.touch_page_cache(2 * source.stat().st_size)
-        cost = cost_of(command(topic), stdin=lines)
+        argv = command(topic)
+        sample = timed(lambda: process.run(argv, TIMEOUT_S, stdin=lines))
         expect("the written records", values_in(stage, stage.site, topic) if isinstance(wanted, Lines) else stage.site.records(topic), wanted)
-    return Sample(wall=cost.elapsed, cpu=cost.cpu)
+    return sample

@@ -6,7 +6,7 @@ import json
 import random
 import zlib
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 
@@ -108,6 +108,10 @@ ORDERS = DataSet(name="orders", large=2_000_000, generate=_orders)
 DOCUMENTS = DataSet(name="documents", large=20_000, generate=_documents, has_keys=True, codec="lz4",
                     headers=("content-type=application/json", "author=Zoë Černá", "traceparent=00-4bf92f3577b34da6a3ce929d0e0e4736-01"))
 
+# These shorter data sets are for loads with a slow peer, or with a limit on the number of records.
+SOME_ORDERS = replace(ORDERS, name="some-orders", large=500_000)
+FEW_ORDERS = replace(ORDERS, name="few-orders", large=100_000)
+
 
 @cache
 def files(stage: Stage, data: DataSet) -> Input:
@@ -122,12 +126,15 @@ def files(stage: Stage, data: DataSet) -> Input:
     return Input(values=values_path, keyed=keyed_path, lines=Lines.in_file(values_path), matches=matches)
 
 
+def send(stage: Stage, node: Node, topic: str, source: Path, *options: str) -> None:
+    """Writes a file's lines with kcat, so that the batches do not depend on Ottla's producer."""
+    with source.open("rb") as lines:
+        process.run(stage.kcat(node, "-P", "-t", topic, "-X", "acks=all", "-X", "sticky.partitioning.linger.ms=0", *options), TIMEOUT_S, stdin=lines)
+
+
 def fill(stage: Stage, node: Node, topic: str, data: DataSet) -> None:
-    """Writes the data set with kcat, so that its batches do not depend on Ottla's producer."""
     source = files(stage, data)
-    options = ["-X", "acks=all", "-X", "sticky.partitioning.linger.ms=0", *data.kcat_options(data.has_keys)]
-    with (source.keyed if data.has_keys else source.values).open("rb") as lines:
-        process.run(stage.kcat(node, "-P", "-t", topic, *options), TIMEOUT_S, stdin=lines)
+    send(stage, node, topic, source.keyed if data.has_keys else source.values, *data.kcat_options(data.has_keys))
 
 
 @cache

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import time
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
 from ...process import Failure
+from ...timing import children_cpu
+from ..counters import exact_cpu
 from .stage import Stage
 
 
@@ -16,10 +19,12 @@ class Sample:
     """The seconds of a run whose result was checked."""
 
     wall: float
-    # The CPU time of the process that has the feature, which is a tool or a server.
+    # The CPU time of the command, and of the server if the feature is part of one.
     cpu: float
     # A digest of the output, if every build must print the same bytes.
     digest: str | None = None
+    # The peak resident memory, for the loads in which it could grow with the input.
+    megabytes: float | None = None
 
 
 type Run = Callable[[Stage, Path], Sample]
@@ -53,6 +58,7 @@ class Comparison:
     wall: float
     cpu: float
     ratio: float
+    megabytes: float | None
 
 
 @dataclass(frozen=True)
@@ -76,9 +82,19 @@ def measure(load: Load, stage: Stage, rounds: int, before: Path | None) -> Resul
     def compare(side: str) -> Comparison:
         runs = samples[side]
         ratios = [ours.wall / theirs.wall for ours, theirs in zip(samples["ours"], runs, strict=True)]
-        return Comparison(wall=median(it.wall for it in runs), cpu=median(it.cpu for it in runs), ratio=median(ratios))
+        peaks = [it.megabytes for it in runs if it.megabytes]
+        return Comparison(wall=median(it.wall for it in runs), cpu=median(it.cpu for it in runs), ratio=median(ratios),
+                          megabytes=median(peaks) if peaks else None)
 
     return Result(ours=compare("ours"), peer=compare("peer"), before=compare("before") if before else None)
+
+
+def timed(work: Callable[[], object], servers: Sequence[int] = ()) -> Sample:
+    """Times a function. The CPU time is that of the commands that it runs to their end, and of the processes in `servers`."""
+    cpu = children_cpu() + exact_cpu(servers)
+    start = time.monotonic()
+    work()
+    return Sample(wall=time.monotonic() - start, cpu=children_cpu() + exact_cpu(servers) - cpu)
 
 
 def expect(what: str, found: object, wanted: object) -> None:

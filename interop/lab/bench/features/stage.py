@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import shutil
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
@@ -26,12 +27,10 @@ type Argv = tuple[str | Path, ...]
 
 @dataclass(frozen=True)
 class Site:
-    """A synced node, with the addresses of its REST proxy and its registry."""
+    """A node, and the binary whose tools manage it."""
 
     binary: Path
-    node: OttlaNode
-    proxy: str
-    registry: str
+    node: Node
 
     def tool(self, *arguments: str | Path) -> str:
         return process.run([self.binary, *arguments, "--bootstrap-server", self.node.bootstrap], TIMEOUT_S)
@@ -41,11 +40,20 @@ class Site:
 
     def remove(self, topic: str) -> None:
         self.tool("topics", "--delete", "--topic", topic)
-        self.tool("topics", "--purge", "--topic", topic)
+        if isinstance(self.node, OttlaNode):
+            self.tool("topics", "--purge", "--topic", topic)
 
     def records(self, topic: str) -> int:
         """The sum of the topic's end offsets."""
         return sum(int(line.rpartition(":")[2]) for line in self.tool("get-offsets", "--topic", topic).splitlines())
+
+
+@dataclass(frozen=True)
+class ServingSite(Site):
+    """A synced node of Ottla, with the addresses of its REST proxy and its registry."""
+
+    proxy: str
+    registry: str
 
 
 class Stage:
@@ -56,7 +64,7 @@ class Stage:
         self.work = work
         self.cleanup = cleanup
         self._share = share
-        self._sites: dict[Path, Site] = {}
+        self._sites: dict[Path, ServingSite] = {}
         self._numbers = itertools.count()
 
     def count(self, large: int) -> int:
@@ -66,23 +74,26 @@ class Stage:
     def unique(self, prefix: str) -> str:
         return f"{prefix}-{next(self._numbers)}"
 
-    def site_of(self, binary: Path) -> Site:
+    def new_path(self, prefix: str) -> Path:
+        return self.work / self.unique(prefix)
+
+    def site_of(self, binary: Path) -> ServingSite:
         if binary not in self._sites:
-            node, proxy, registry = start_node(binary, self.work / self.unique("node"))
+            node, proxy, registry = start_node(binary, self.new_path("node"))
             self.cleanup.callback(node.kill)
-            self._sites[binary] = Site(binary=binary, node=node, proxy=proxy, registry=registry)
+            self._sites[binary] = ServingSite(binary=binary, node=node, proxy=proxy, registry=registry)
         return self._sites[binary]
 
     @property
-    def site(self) -> Site:
+    def site(self) -> ServingSite:
         """The node that the tools of both builds use, so that they read the same records."""
         return self.site_of(self.ottla)
 
     @contextmanager
-    def topic(self, site: Site, partitions: int = PARTITIONS) -> Iterator[str]:
+    def topic(self, site: Site, partitions: int = PARTITIONS, settings: Sequence[str] = ()) -> Iterator[str]:
         """A new topic, whose files are removed after a successful run."""
         name = self.unique("topic")
-        site.create(name, partitions)
+        site.create(name, partitions, settings)
         yield name
         site.remove(name)
 
@@ -94,6 +105,18 @@ class Stage:
         kcat = Kcat(cache_folder())
         kcat.prepare()
         return tuple(kcat.argv)
+
+
+@contextmanager
+def running(binary: Path, node: Node) -> Iterator[Site]:
+    """Starts a node of its own for a load, and then kills it and removes its files."""
+    try:
+        node.start()
+        yield Site(binary=binary, node=node)
+    finally:
+        if node.is_running:
+            node.kill()
+        shutil.rmtree(node.home)
 
 
 @contextmanager

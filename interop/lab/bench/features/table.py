@@ -6,8 +6,8 @@ from .load import Load, Result
 
 TEXT = "---"
 NUMBER = "---:"
-COLUMNS = {"Load": TEXT, "Size": NUMBER, "Ottla s": NUMBER, "CPU s": NUMBER, "Peer or baseline": TEXT, "Peer s": NUMBER, "Peer CPU s": NUMBER,
-           "Ratio": NUMBER, "Target": NUMBER}
+COLUMNS = {"Load": TEXT, "Size": NUMBER, "Ottla s": NUMBER, "CPU s": NUMBER, "Peak MB": NUMBER, "Peer or baseline": TEXT, "Peer s": NUMBER,
+           "Peer CPU s": NUMBER, "Ratio": NUMBER, "Target": NUMBER}
 BEFORE_COLUMNS = {"Before s": NUMBER, "Before CPU s": NUMBER, "Ratio to before": NUMBER}
 
 
@@ -20,7 +20,8 @@ def row(load: Load, count: int, result: Result, is_large: bool) -> str:
     """A ratio that misses its target is bold. Only the large input has targets."""
     target = load.target if is_large else None
     ratio = f"{result.peer.ratio:.2f}"
-    cells = [f"`{load.name}`", f"{count:,} {load.unit}", _seconds(result.ours.wall), _seconds(result.ours.cpu), load.peer.name,
+    memory = f"{result.ours.megabytes:.0f}" if result.ours.megabytes else ""
+    cells = [f"`{load.name}`", f"{count:,} {load.unit}", _seconds(result.ours.wall), _seconds(result.ours.cpu), memory, load.peer.name,
              _seconds(result.peer.wall), _seconds(result.peer.cpu), f"**{ratio}**" if target and result.peer.ratio > target else ratio,
              f"{target:g}" if target else ""]
     if result.before:
