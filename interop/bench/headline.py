@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures the headline loads on Ottla, Apache Kafka and the null broker, and writes the tables and the chart.
 
-It takes about 40 minutes on an otherwise idle Linux machine, and needs a JDK and Maven for Apache Kafka.
+It takes about an hour on an otherwise idle Linux machine, and needs a JDK and Maven for Apache Kafka.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from lab.apache import Apache, cache_folder
 from lab.bench import command, counters, disk, headline, jvm, report, servers
 from lab.bench.clusters import KAFKA, SYNCED
 from lab.bench.headline import LOADS, Load, Run
-from lab.bench.model import MODEL, Shape, model
+from lab.bench.model import MODEL
 from lab.bench.results import Results
 from lab.bench.servers import NULL, Running
 from lab.process import Failure
@@ -123,7 +123,7 @@ class Session:
                 with cleaned(kafka):
                     before = jvm.times(kafka.pids)
                     # The preparation of a real client's reads is a load too.
-                    headline.prepare_run(kafka, shape, self._options.tools / "load", WARM_UP_STEP_S * (SHORT if shape.work else 1))()
+                    headline.prepare_work(kafka, shape, self._options.tools / "load", WARM_UP_STEP_S * (SHORT if shape.work else 1))()
                     use = jvm.compiler_use(kafka.pids, before)
                 print(f"{name} warm-up: the JVM's compilers take {use['compiler_share']:.0%} of its CPU time", file=sys.stderr)
                 if not is_cold(use):
@@ -132,9 +132,7 @@ class Session:
     def _run(self, shape: Load, server: str, kafkas: dict[int, Running]) -> Run:
         seconds = self._options.seconds * (SHORT if shape.is_short else 1)
         if server == MODEL:
-            os.sync()
-            rate, slowest = disk.watched(lambda: model(Shape(16 << 10, shape.nodes * shape.partitions), seconds))
-            figures = {"megabytes": rate}
+            figures, slowest = disk.watched(headline.prepare_model(shape, seconds))
         else:
             with self._server(shape, server, kafkas) as running:
                 work = headline.prepare_run(running, shape, self._options.tools / "load", seconds)
@@ -191,7 +189,8 @@ def main() -> None:
     if options.publish and "lean server" in setup:
         raise Failure("--publish needs a release build, not the lean server of the tune profile")
     release = Apache(cache_folder()).fetch().parent.name.removeprefix("apache-kafka-")
-    session = Session(options, f"{setup} Apache Kafka {release}. Runs of up to {options.seconds} s, {options.rounds} for each row.")
+    session = Session(options, f"{setup} Apache Kafka {release}. Runs of up to {options.seconds} s, {options.rounds} for each row. "
+                               "Memory is touched before each run.")
     print(session.results["setup"], f"The results of each finished load go to {options.output}.", file=sys.stderr)
     session.measure_idle()
     session.measure_loads()

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""Runs one load on Ottla, and prints its CPU time and hottest functions. Loads of the load generator are compared with the null broker."""
+"""Runs one load on Ottla, and prints its CPU time and hottest functions. Loads of the load generator are compared with the null broker,
+and the uncompressed writes of real clients with a model.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +20,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from lab.bench import command, headline, perf, report, servers
 from lab.bench.clusters import SYNCED, UNSYNCED
 from lab.bench.headline import LOADS, Load, Run
+from lab.bench.model import MODEL
 from lab.bench.servers import NULL, Running
 from lab.process import Failure
 
@@ -50,6 +53,8 @@ def refuse_unknown_settings(running: Running) -> None:
 
 
 def measure(server: str, shape: Load, options: argparse.Namespace) -> Run:
+    if server == MODEL:
+        return headline.prepare_model(shape, options.seconds)()
     # The null broker has no replication, so a cluster is compared with a single null broker.
     shape = shape._replace(nodes=1) if server == NULL else shape
     with started(server, shape, options) as running:
@@ -63,6 +68,8 @@ def summary(values: list[float], digits: int = 2) -> tuple[str, str]:
 
 def print_figures(shape: Load, options: argparse.Namespace) -> None:
     runs: dict[str, list[Run]] = {SYNCED: []} if shape.work else {SYNCED: [], NULL: []}
+    if shape.client and MODEL in shape.servers:
+        runs[MODEL] = []
     if UNSYNCED in shape.servers and not shape.rate and is_synced(options):
         runs[UNSYNCED] = []
     for number in range(options.rounds):
@@ -78,6 +85,8 @@ def print_figures(shape: Load, options: argparse.Namespace) -> None:
         print("Ottla needs {} times the CPU of the null broker {}.".format(*summary(ratios(NULL, "cpu"))))
     else:
         print("Ottla needs {} CPU seconds per GB {}.".format(*summary([it["cpu_per_gb"] for it in runs[SYNCED]], 4)))
+    if MODEL in runs:
+        print("Ottla needs {} times the CPU of the model {}.".format(*summary(ratios(MODEL, "cpu_per_gb"))))
     if UNSYNCED in runs:
         print("Syncing leaves {} of the unsynced throughput {}.".format(*summary(ratios(UNSYNCED, "megabytes"))))
     columns = {key: it for key, it in COLUMNS.items() if key in runs[SYNCED][0]}
@@ -113,7 +122,7 @@ def parse() -> tuple[Load, argparse.Namespace]:
     parser = command.parser(__doc__)
     parser.prog, parser.formatter_class = "cargo xtask tune", argparse.RawDescriptionHelpFormatter
     parser.usage = "%(prog)s LOAD [OPTION...] | [OPTION...] -- OPTIONS_OF_LOAD | --build"
-    parser.epilog = "loads:\n" + "".join(f"  {name:30} {it.label}, {it.detail}\n" for name, it in NAMED.items())
+    parser.epilog = "loads:\n" + "".join(f"  {name:34} {it.label}, {it.detail}\n" for name, it in NAMED.items())
     parser.epilog += "\nAny other load, with the options of benches' `load`:\n  %(prog)s -- --fetch 1048576 --connections 2"
     parser.add_argument("load", nargs="?", choices=NAMED, metavar="LOAD", help="one of the loads below")
     parser.add_argument("--rounds", type=int, default=3, help="the runs of each server (default %(default)s)")

@@ -12,12 +12,15 @@ TEXT, OTTLA, KAFKA, RANGE, LOST = "#1f2328", "#14507d", "#9aa0a6", "#e08a00", "#
 WIDTH, MARGIN, TOP, BAR, GAP = 760, 16, 112, 18, 12
 # The room after the longest bar of a column, for its figures.
 FIGURES = 100
+# The average width of a character in a label, rounded up.
+CHARACTER = 7
 
 
 def chart(results: Results) -> str:
     """The loads of real clients or, if there are none, those of the load generator."""
     if clients := by_client(results):
-        return "\n".join(_draw("Broker CPU seconds per GB of JSON records", ("Writing, acks=all", "Reading recent records"), clients, 140))
+        left = max(140, MARGIN + CHARACTER * max(len(records) for _, records in clients))
+        return "\n".join(_draw("Broker CPU seconds per GB of JSON records", ("Writing, acks=all", "Reading recent records"), clients, left))
     return "\n".join(_draw("Broker CPU time per request in µs", ("",), {label: [it] for label, it in per_request(results).items()}, 260))
 
 

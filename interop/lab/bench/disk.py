@@ -19,7 +19,8 @@ from ..process import Failure
 
 BLOCK_BYTES, INTERVAL_S = 4096, 0.05
 STALL_MS = 100
-MAX_TOUCHED_BYTES, MIB = 2 << 30, 1 << 20
+MIB = 1 << 20
+TOUCHED_BYTES = 2.5e9
 
 
 def use(directory: Path, gigabytes: float) -> str:
@@ -43,11 +44,15 @@ def touch_page_cache(size: float) -> None:
     """Writes a file and deletes it, so that a server's next writes get pages that were just in use.
 
     A virtual machine may return free pages to its host within seconds. Their next use can triple a server's CPU time per byte.
+    Only the last TOUCHED_BYTES are written, because more dirty pages would load the disk just before a run. The rest is a hole, which is read.
     """
-    block = bytes(MIB)
+    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    blocks = int(min(size, memory / 2)) // MIB
+    block = bytearray(MIB)
     with tempfile.TemporaryFile(prefix="ottla-bench-") as file:
-        for _ in range(int(min(size, MAX_TOUCHED_BYTES)) // MIB):
-            file.write(block)
+        file.truncate(blocks * MIB)
+        for remaining in range(blocks, 0, -1):
+            (file.readinto if remaining * MIB > TOUCHED_BYTES else file.write)(block)
 
 
 def watched[T](work: Callable[[], T], warm_up_s: float = 0) -> tuple[T, float]:

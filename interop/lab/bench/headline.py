@@ -15,11 +15,13 @@ from typing import NamedTuple
 from . import counters, disk, load
 from .clusters import KAFKA, SYNCED, UNSYNCED, led_by
 from .first_read import ReadAfterRestart
-from .model import CONNECTIONS, IN_FLIGHT, MODEL
+from .model import CONNECTIONS, IN_FLIGHT, MODEL, Shape, model, write_path
 from .real_clients import JAVA, LIBRDKAFKA, READ, WRITE, ClientWork
 from .servers import NULL, Running
 
 WARM_UP_S = 2
+# Writes at full speed add less than this to all logs on a small machine.
+FULL_SPEED_BYTES_PER_S = 700e6
 _topics = (f"load-{number}" for number in itertools.count())
 FULL, ALL = f"--connections {CONNECTIONS} --in-flight {IN_FLIGHT}", "--batch 16384 --acks all"
 
@@ -68,11 +70,20 @@ class Load(NamedTuple):
         """The scheduled requests per second of all generators; 0 at full speed."""
         return sum(map(int, re.findall(r"--rate (\d+)", f"{self.options} {self.beside}"))) * self.nodes
 
+    def written_bytes(self, seconds: float) -> float:
+        """An estimate of the bytes that a run writes to all logs."""
+        if self.client:
+            return FULL_SPEED_BYTES_PER_S * seconds if self.client.action == WRITE else 0
+        if not (batch := re.search(r"--batch (\d+)", self.beside or self.options)):
+            return 0
+        return (self.rate * int(batch[1]) * self.nodes or FULL_SPEED_BYTES_PER_S) * (WARM_UP_S + seconds)
+
     @property
     def warm_up(self) -> Load:
         """The load that warms up a JVM for this one. A JVM compiles what it calls often, so large or rare requests are replaced by many small ones."""
         if self.client:
-            return Load("", "", "", partitions=self.partitions, work=self.client._replace(action=READ, is_relaxed=False, is_small=True))
+            work = ClientWork(self.client.client, READ, self.client.codec, self.client.has_tls, is_small=True)
+            return Load("", "", "", partitions=self.partitions, work=work)
         if self.is_acks_all:
             return Load("", "", f"--batch 1024 --acks all {FULL}", nodes=self.nodes)
         if "--fetch" in self.options:
@@ -86,10 +97,14 @@ def _client_loads() -> Iterator[tuple[str, Load]]:
         works = [ClientWork(client, action, codec, has_tls) for action in (WRITE, READ)]
         if client == LIBRDKAFKA and codec != "none":
             works.append(works[0]._replace(is_relaxed=True))
+        if client == LIBRDKAFKA:
+            works.insert(2, works[1]._replace(has_deep_queue=True))
         for work in works:
-            name = f"{client.lower()}-{work.action}-{kind}{'-relaxed' if work.is_relaxed else ''}"
+            name = f"{client.lower()}-{work.action}-{kind}{'-relaxed' if work.is_relaxed else ''}{'-deep-queue' if work.has_deep_queue else ''}"
+            # The model decompresses nothing, so its cost per GB of values is comparable only without compression.
+            servers = (SYNCED, MODEL, KAFKA) if work.action == WRITE and codec == "none" else (SYNCED, KAFKA)
             detail = "acks=all" if work.action == WRITE else "recent records"
-            yield name, Load(f"{client} {work.action}s {work.records}", detail, "", (SYNCED, KAFKA), partitions=6, work=work, is_short=True)
+            yield name, Load(f"{client} {work.action}s {work.records}", detail, "", servers, partitions=6, work=work, is_short=True)
 
 
 # In the order of their measurement. Synced loads at a fixed rate come first, since a virtual disk may stall for a while after bulk writes.
@@ -117,11 +132,15 @@ LOADS = {
 
 def prepare_run(running: Running, shape: Load, generator: Path, seconds: float) -> Callable[[], Run]:
     """Prepares any load on new topics, and returns the function that measures it."""
+    run = prepare_work(running, shape, generator, seconds)
+    _touch_memory(shape, seconds)
+    return run
+
+
+def prepare_work(running: Running, shape: Load, generator: Path, seconds: float) -> Callable[[], Run]:
+    """Like `prepare_run`, but leaves the memory untouched, which is enough for a warm-up."""
     if not shape.work:
         lines = prepare(running, shape)
-        if batch := re.search(r"--batch (\d+)", shape.beside or shape.options):
-            # Nothing at full speed, where a run may write more than the page cache holds.
-            disk.touch_page_cache(shape.rate * int(batch[1]) * shape.nodes * (WARM_UP_S + seconds))
         return lambda: {key: it for key, it in measure(generator, shape, lines, seconds)._asdict().items() if not math.isnan(it)}
     work = shape.work.prepare(running, next(_topics), shape.partitions, generator, seconds)
 
@@ -131,6 +150,20 @@ def prepare_run(running: Running, shape: Load, generator: Path, seconds: float) 
         return {"megabytes": size / 1e6 / (time.monotonic() - start), "cpu_per_gb": (counters.exact_cpu(running.pids) - cpu) / (size / 1e9)}
 
     return run
+
+
+def prepare_model(shape: Load, seconds: float) -> Callable[[], Run]:
+    """Returns the function that measures the load's model."""
+    os.sync()
+    _touch_memory(shape, seconds)
+    if client := shape.client:
+        return lambda: write_path(Shape(batch_bytes=client.batch_bytes, partitions=shape.partitions))
+    return lambda: {"megabytes": model(Shape(batch_bytes=16 << 10, partitions=shape.nodes * shape.partitions), seconds)}
+
+
+def _touch_memory(shape: Load, seconds: float) -> None:
+    """This is the last step before every run, so that no server pays for the first use of the machine's pages."""
+    disk.touch_page_cache(max(disk.TOUCHED_BYTES, shape.written_bytes(seconds)))
 
 
 def prepare(running: Running, shape: Load) -> list[str]:

@@ -1,9 +1,11 @@
-"""A model of three nodes with synced writes, which does only their file operations."""
+"""Models of synced writes, which do only the I/O that Ottla's design needs: one of three nodes, and one of a node with a real client."""
 
 from __future__ import annotations
 
+import itertools
 import mmap
 import os
+import socket
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -11,12 +13,14 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
-from ..default_cluster import IDS
+from ..default_cluster import IDS, PATIENCE_S
+from ..process import Failure
 
 MODEL = "model"
 # For each leader. The requests in flight on a connection are those of the Java producer.
 CONNECTIONS, IN_FLIGHT = 4, 5
 JOURNAL_BYTES = 64 << 20
+RECEIVED_BYTES = 10**9
 
 
 class Shape(NamedTuple):
@@ -58,3 +62,36 @@ def model(shape: Shape, seconds: float) -> float:
         rates.append(sum(it.result() for it in replicas) / len(IDS))
         os.sync()
     return max(rates)
+
+
+def _send(address: tuple[str, int], batch: bytes, count: int) -> None:
+    with socket.create_connection(address, PATIENCE_S) as connection:
+        for _ in range(count):
+            connection.sendall(batch)
+            if not connection.recv(1):
+                raise Failure("the model has not acknowledged a batch")
+
+
+def write_path(shape: Shape) -> dict[str, float]:
+    """The MB/s and the CPU seconds per GB of a thread that receives each batch, appends it to a log, syncs the log, and answers.
+
+    Batches are so large that the interpreter adds next to nothing. The model checks no CRC, since Python lacks the processor's instruction for it.
+    """
+    count = RECEIVED_BYTES // shape.batch_bytes
+    batch = bytearray(shape.batch_bytes)
+    with ThreadPoolExecutor() as pool, socket.create_server(("127.0.0.1", 0)) as listener, ExitStack() as stack:
+        logs = [stack.enter_context(tempfile.TemporaryFile(prefix="ottla-bench-", buffering=0)) for _ in range(shape.partitions)]
+        sending = pool.submit(_send, listener.getsockname(), os.urandom(shape.batch_bytes), count)
+        listener.settimeout(PATIENCE_S)
+        connection = stack.enter_context(listener.accept()[0])
+        start = time.monotonic()
+        cpu = time.thread_time()
+        for log in itertools.islice(itertools.cycle(logs), count):
+            if connection.recv_into(batch, 0, socket.MSG_WAITALL) != len(batch) or log.write(batch) != len(batch):
+                raise Failure("the model has received or written only part of a batch")
+            os.fdatasync(log.fileno())
+            connection.sendall(b"\0")
+        size = count * len(batch)
+        figures = {"megabytes": size / 1e6 / (time.monotonic() - start), "cpu_per_gb": (time.thread_time() - cpu) / (size / 1e9)}
+        sending.result()
+    return figures

@@ -22,7 +22,7 @@ from ..apache import HERE, Apache, cache_folder
 from ..default_cluster import PATIENCE_S
 from ..probes import Broker
 from ..process import Failure
-from . import disk, events
+from . import events
 from .servers import Running
 
 LIBRDKAFKA, JAVA = "librdkafka", "Java"
@@ -35,17 +35,17 @@ WARM_UP_RECORDS, READ_RECORDS = 60 * TURN, 240 * TURN
 # The time between the last write and the first read.
 LAG_S = 2
 SMALL_BYTES = 16384
-# More than a producer adds to the log on a small machine, without and with compression.
-PLAIN_BYTES_PER_S, COMPRESSED_BYTES_PER_S = 700e6, 250e6
 
 Settings = Mapping[str, object]
 # librdkafka limits a batch before its compression, and Java after it.
-PRODUCERS: dict[str, Settings] = {LIBRDKAFKA: {"batch.size": 1_000_000}, JAVA: {"batch.size": 262_144}}
+BATCH_BYTES = {LIBRDKAFKA: 1_000_000, JAVA: 262_144}
 # By default, librdkafka checks no CRC, and pauses for a second when its queue is full.
 CONSUMERS: dict[str, Settings] = {
     LIBRDKAFKA: {"group.id": "bench", "enable.auto.commit": "false", "check.crcs": "true", "fetch.queue.backoff.ms": 10, "fetch.wait.max.ms": 100},
     JAVA: {"fetch.max.wait.ms": 100},
 }
+# These are librdkafka's highest limits. They hold all records of a pass, so that it never pauses for a full queue.
+DEEP_QUEUE: Settings = {"queued.min.messages": 10_000_000, "queued.max.messages.kbytes": 2_097_151}
 
 
 class Counts(NamedTuple):
@@ -89,11 +89,18 @@ class ClientWork(NamedTuple):
     is_relaxed: bool = False
     # Small batches and fetches, for the warm-up of a JVM.
     is_small: bool = False
+    # Applies only to librdkafka's reads.
+    has_deep_queue: bool = False
 
     @property
     def records(self) -> str:
         """The kind of records, for a label."""
-        return ("plain" if self.codec == "none" else self.codec) + (", TLS" if self.has_tls else "") + (", relaxed" if self.is_relaxed else "")
+        marks = {"TLS": self.has_tls, "relaxed": self.is_relaxed, "deep queue": self.has_deep_queue}
+        return ", ".join(["plain" if self.codec == "none" else self.codec, *(mark for mark, applies in marks.items() if applies)])
+
+    @property
+    def batch_bytes(self) -> int:
+        return SMALL_BYTES if self.is_small else BATCH_BYTES[self.client]
 
     def prepare(self, running: Running, topic: str, partitions: int, _generator: Path, seconds: float) -> Callable[[], int]:
         """Returns the function that does the measured work, and returns the bytes of the values."""
@@ -102,16 +109,16 @@ class ClientWork(NamedTuple):
             broker.create_topic(topic, [[1]] * partitions, {"ottla.produce.validation": "relaxed"} if self.is_relaxed and running.is_ottla else {})
         common = {"run.topic": topic, "run.partitions": partitions, **self._connection(running)}
         producer = {**common, "run.action": WRITE, "run.turn": TURN, "acks": "all", "linger.ms": 100, "compression.type": self.codec,
-                    **({"batch.size": SMALL_BYTES} if self.is_small else PRODUCERS[self.client])}
+                    "batch.size": self.batch_bytes}
         written = program.connect({**producer, "run.records": READ_RECORDS if self.action == READ else WARM_UP_RECORDS, "run.seconds": 0})()
         due = time.monotonic() + LAG_S
         os.sync()
         if self.action == WRITE:
             work = program.connect({**producer, "run.records": 0, "run.seconds": seconds})
-            disk.touch_page_cache(seconds * (PLAIN_BYTES_PER_S if self.codec == "none" else COMPRESSED_BYTES_PER_S))
         else:
             work = program.connect({**common, "run.action": READ, "run.records": written.records, "run.bytes": written.value_bytes, "run.seconds": seconds,
-                                    **CONSUMERS[self.client], **({"max.partition.fetch.bytes": SMALL_BYTES} if self.is_small else {})})
+                                    **CONSUMERS[self.client], **(DEEP_QUEUE if self.has_deep_queue else {}),
+                                    **({"max.partition.fetch.bytes": SMALL_BYTES} if self.is_small else {})})
             time.sleep(max(0, due - time.monotonic()))
         return lambda: work().value_bytes
 

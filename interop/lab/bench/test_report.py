@@ -34,6 +34,15 @@ class Tables(unittest.TestCase):
         parts = [load.Figures(1, 100, 1, 5, 6, 40), load.Figures(3, 300, 2, 3, 9, 20)]
         self.assertEqual(load.combined(parts), (4, 400, 2, 5, 9, 25))
 
+    def test_a_model_is_beside_the_writes_of_a_real_client(self) -> None:
+        results = results_of({"librdkafka-write-plain": (1, 2)})
+        results["loads"]["librdkafka-write-plain"]["model"] = [{"megabytes": 400, "cpu_per_gb": 0.5, "bare_write": 1}]
+        self.assertIn("|  | Model | 0.25 | 400 | 0.5 |  |", report.tables(results))
+
+    def test_reads_with_a_deep_queue_have_their_own_row(self) -> None:
+        text = report.summary(results_of({"librdkafka-read-tls": (1, 2), "librdkafka-read-tls-deep-queue": (3, 4)}))
+        self.assertIn("| librdkafka, plain, TLS |  |  | 1 | 2 |\n| librdkafka, plain, TLS, deep queue |  |  | 3 | 4 |\n", text)
+
     def test_a_load_without_apache_kafka_is_only_in_the_manual(self) -> None:
         results: Results = {"setup": "", "idle": [1], "loads": {"first-read": {"synced": [{"megabytes": 900, "cpu_per_gb": 0.4, "bare_write": 1}]}}}
         self.assertIn("| Ottla |  | 900 | 0.4 |  |", report.tables(results))
@@ -63,6 +72,11 @@ class Loads(unittest.TestCase):
     def test_synced_loads_at_a_fixed_rate_come_first(self) -> None:
         is_moderate = [bool(it.is_acks_all and it.rate and not it.beside) for it in LOADS.values()]
         self.assertEqual(is_moderate, sorted(is_moderate, reverse=True))
+
+    def test_the_size_of_a_run_counts_all_replicas_and_the_warm_up(self) -> None:
+        self.assertEqual(LOADS["three-low"].written_bytes(8), 300 * 16384 * 3 * 10)
+        self.assertGreater(LOADS["three-full"].written_bytes(8), LOADS["three-low"].written_bytes(8))
+        self.assertEqual([LOADS[it].written_bytes(8) for it in ("fetch-64k", "librdkafka-read-plain", "first-read")], [0, 0, 0])
 
     def test_values_have_a_realistic_size_and_compression(self) -> None:
         values = events.generate(2000)
