@@ -83,7 +83,7 @@ def _orders(count: int) -> Iterator[Record]:
         customer = _customer(draw, number)
         bits = draw.getrandbits(64)
         value = (f'{{"id":{number},"customer":{{"id":{customer},"name":"{NAMES[customer % len(NAMES)]}"}},"status":"{STATES[bits % len(STATES)]}",'
-                 f'"total":{bits % 99_991 / 100},"items":[{{"sku":"SKU-{bits % 100_000:05}","quantity":{1 + bits % 9}}}],"trace":"trace-{bits:020}"}}')
+                 f'"total":{bits % 99_991 / 100},"items":[{{"sku":"SKU-{bits % 100_000:05}","quantity":{1 + bits % 9}}}],"trace":"order-trace-{bits:020}"}}')
         yield Record(key=f"customer-{customer}", value=value, matches_query=customer == 42)
 
 
@@ -99,7 +99,7 @@ def _documents(count: int) -> Iterator[Record]:
     paragraphs = [paragraph() for _ in range(5000)]
     for number in range(count):
         customer = _customer(draw, number)
-        body = ", ".join(draw.choices(paragraphs, k=draw.randint(4, 30)))
+        body = ", ".join(draw.choices(paragraphs, k=draw.randint(4, 25)))
         value = f'{{"id": {number}, "paragraphs": [{body}], "customer": {{"name": "Zo\\u00eb", "id": {customer}}}}}'
         yield Record(key=f"dokument/{draw.choice(vocabularies[1])}/{number}", value=value, matches_query=customer == 42)
 
