@@ -20,6 +20,28 @@ pub fn is_unprintable(character: char) -> bool {
         )
 }
 
+/// The length of the longest start of `text` that has no [unprintable](is_unprintable) character.
+#[must_use]
+pub fn printable_len(text: &[u8]) -> usize {
+    const BLOCK: usize = 32;
+    // These bytes begin every unprintable character. A test without branches lets the compiler use vector instructions.
+    let is_suspect = |byte: &u8| (*byte < b' ') | matches!(byte, 0x7f | 0xc2 | 0xd8 | 0xe2 | 0xef);
+    let begins_unprintable = |at: &usize| {
+        let rest = &text[*at..text.len().min(at + char::MAX_LEN_UTF8)];
+        let first = rest.utf8_chunks().next();
+        first.is_some_and(|it| it.valid().starts_with(is_unprintable))
+    };
+    for (start, block) in (0..).step_by(BLOCK).zip(text.chunks(BLOCK)) {
+        if block.iter().fold(false, |any, it| any | is_suspect(it)) {
+            let mut suspects = (start..start + block.len()).filter(|at| is_suspect(&text[*at]));
+            if let Some(at) = suspects.find(begins_unprintable) {
+                return at;
+            }
+        }
+    }
+    text.len()
+}
+
 /// Displays a value on one line. [Unprintable](is_unprintable) characters are written as in Java and JSON, such as `\n`
 /// and `\u001B`. All others stay as they are.
 #[derive(Clone, Copy, Debug)]
@@ -42,14 +64,20 @@ impl<T: Display> Display for Escaped<T> {
 struct Escaper<'a, 'f>(&'a mut fmt::Formatter<'f>);
 
 impl fmt::Write for Escaper<'_, '_> {
-    fn write_str(&mut self, text: &str) -> fmt::Result {
-        text.chars().try_for_each(|character| match character {
-            '\n' => self.0.write_str(r"\n"),
-            '\r' => self.0.write_str(r"\r"),
-            '\t' => self.0.write_str(r"\t"),
-            _ if is_unprintable(character) => write!(self.0, r"\u{:04X}", u32::from(character)),
-            _ => self.0.write_char(character),
-        })
+    fn write_str(&mut self, mut text: &str) -> fmt::Result {
+        loop {
+            let (printable, rest) = text.split_at(printable_len(text.as_bytes()));
+            self.0.write_str(printable)?;
+            let mut rest = rest.chars();
+            match rest.next() {
+                None => return Ok(()),
+                Some('\n') => self.0.write_str(r"\n")?,
+                Some('\r') => self.0.write_str(r"\r")?,
+                Some('\t') => self.0.write_str(r"\t")?,
+                Some(other) => write!(self.0, r"\u{:04X}", u32::from(other))?,
+            }
+            text = rest.as_str();
+        }
     }
 }
 
@@ -178,6 +206,20 @@ mod tests {
             Quoted("a\r\n\t\x1b[2J\u{85}\u{2028}\u{202e}").to_string(),
             r#""a\r\n\t\u001B[2J\u0085\u2028\u202E""#
         );
+    }
+
+    #[test]
+    fn the_printable_start_ends_at_each_unprintable_character() {
+        for character in '\0'..='\u{10fff}' {
+            // The character lies across the end of a block.
+            let text = format!("{:31}{character}x", "");
+            let expected = if is_unprintable(character) {
+                31
+            } else {
+                text.len()
+            };
+            assert_eq!(printable_len(text.as_bytes()), expected, "{character:?}");
+        }
     }
 
     #[test]
