@@ -95,7 +95,7 @@ pub struct ProducerConfig {
     pub buffer_memory: usize,
     /// `max.block.ms`: how long [`Producer::send`] may wait. Default: 60 s.
     pub max_block: Duration,
-    /// `max.request.size`: size of the largest record that is accepted, in bytes. Default: 1 MiB.
+    /// `max.request.size`: the most bytes of a record, and of the batches in a request that has several. Default: 1 MiB.
     pub max_request_size: usize,
     /// `max.in.flight.requests.per.connection`: how many requests a broker may have that it has not
     /// responded to. An idempotent producer uses at most 5. Default: 5.
@@ -322,6 +322,14 @@ impl Producer {
                 }
             }
         }
+    }
+
+    /// Lets a batch take records beyond `batch.size` while it waits for earlier requests, up to `max_bytes` before compression.
+    ///
+    /// This raises the throughput of a bulk load, and delays no record: a batch is still due at `batch.size`. Keep `max_bytes` below
+    /// the `max.message.bytes` of the topics, or the batches have to be split and sent again.
+    pub fn let_batches_grow(&self, max_bytes: usize) {
+        self.shared.accumulator.let_batches_grow(max_bytes);
     }
 
     /// Sends all batches at once, and waits until their records are written or have failed. It does not wait for

@@ -7,10 +7,10 @@ mod transaction;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Bound,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use bytes::Bytes;
 use ottla_records::RecordDraft;
 use ottla_types::{ErrorCode, TopicPartition, Uuid};
 use tokio::time::{Duration, Instant};
@@ -39,7 +39,16 @@ pub(super) struct Drained {
     pub(super) topic_id: Uuid,
     pub(super) partition: i32,
     pub(super) batch: PendingBatch,
-    pub(super) bytes: Bytes,
+    /// The producer id that the batch's sequence number belongs to.
+    pub(super) identity: Option<Identity>,
+}
+
+/// A partition whose first batch may be sent now.
+struct Ready<'a> {
+    topic: &'a Arc<str>,
+    topic_id: Uuid,
+    index: i32,
+    partition: &'a mut Partition,
 }
 
 /// The next steps of the sender.
@@ -56,8 +65,6 @@ pub(super) struct Drain {
     pub(super) needs_identity: bool,
     /// Partitions whose batches wait until the coordinator has added them to the transaction.
     pub(super) unadded: Vec<TopicPartition>,
-    /// Batches that could not be built.
-    pub(super) unbuilt: Vec<Failed>,
 }
 
 impl Drain {
@@ -80,6 +87,8 @@ pub(super) struct Accumulator {
 struct State {
     topics: BTreeMap<Arc<str>, Topic>,
     memory: usize,
+    /// The size up to which a batch takes records.
+    max_batch_bytes: usize,
     closed: bool,
     /// The latest producer id. Partitions without a gap keep an earlier one.
     identity: Option<Identity>,
@@ -100,6 +109,7 @@ impl Accumulator {
             state: Mutex::new(State {
                 topics: BTreeMap::new(),
                 memory: 0,
+                max_batch_bytes: config.batch_size,
                 closed: false,
                 identity: None,
                 in_flight: BTreeMap::new(),
@@ -132,29 +142,38 @@ impl Accumulator {
                 .check(&[Phase::Open])
                 .map_err(|error| error.cause)?;
         }
-        let Some((name, known)) = state.topics.get_key_value(topic) else {
+        let named = (Bound::Included(topic), Bound::Included(topic));
+        let Some((name, known)) = state.topics.range_mut::<str, _>(named).next() else {
             return Ok(Append::TopicUnknown);
         };
-        let name = Arc::clone(name);
         if !usize::try_from(partition.unwrap_or(0)).is_ok_and(|index| index < known.count) {
             return Ok(Append::TopicUnknown);
         }
         if state.memory.saturating_add(size) > self.config.buffer_memory && state.memory > 0 {
             return Ok(Append::Full);
         }
-        let Some(known) = state.topics.get_mut(topic) else {
-            return Ok(Append::TopicUnknown);
-        };
         let index = known.choose(partition, draft.key, &self.config);
         let Some(queue) = known.partitions.get_mut(index) else {
             return Ok(Append::TopicUnknown);
         };
-        let (delivery, added, ready) = queue.append(&self.config, &name, index, draft, size);
+        let (delivery, added, ready) = queue.append(
+            &self.config,
+            name,
+            index,
+            draft,
+            size,
+            state.max_batch_bytes,
+        );
         known
             .sticky
             .add(if partition.is_none() { added } else { 0 });
         state.memory = state.memory.saturating_add(added);
         Ok(Append::Done { delivery, ready })
+    }
+
+    pub(super) fn let_batches_grow(&self, max_bytes: usize) {
+        let max_bytes = max_bytes.min(self.config.max_request_size);
+        self.lock().max_batch_bytes = max_bytes.max(self.config.batch_size);
     }
 
     fn too_large(&self, size: usize) -> ClientError {
@@ -274,7 +293,6 @@ impl Accumulator {
             finished: state.closed && state.is_empty(),
             needs_identity: false,
             unadded: Vec::new(),
-            unbuilt: Vec::new(),
         };
         if state.transaction.failure.is_some() {
             return drain;
@@ -284,6 +302,7 @@ impl Accumulator {
             || state.closed
             || state.memory.saturating_mul(10) > self.config.buffer_memory.saturating_mul(9);
         let has_own_identity = self.config.idempotent && !state.is_transactional;
+        let mut by_leader: BTreeMap<i32, Vec<Ready<'_>>> = BTreeMap::new();
         for (name, topic) in &mut state.topics {
             for (index, partition) in (0i32..).zip(&mut topic.partitions) {
                 drain.needs_metadata |= partition.needs_metadata();
@@ -314,37 +333,50 @@ impl Accumulator {
                     drain.needs_identity = true;
                     continue;
                 }
-                if state.connecting.contains(&leader) {
-                    continue;
-                }
-                let in_flight = state.in_flight.entry(leader).or_default();
-                let batches = drain.by_leader.entry(leader).or_default();
-                let started = usize::from(batches.is_empty());
-                if in_flight.saturating_add(started) > self.config.max_in_flight {
-                    continue;
-                }
-                let Some(mut batch) = partition.take(&self.config, state.identity) else {
-                    continue;
-                };
-                batch.is_transactional = state.is_transactional;
-                state.transaction.is_started |= state.is_transactional;
-                match batch.bytes(partition.identity) {
-                    Ok(bytes) => {
-                        *in_flight = in_flight.saturating_add(started);
-                        batches.push(Drained {
-                            topic: Arc::clone(name),
-                            topic_id: topic.id,
-                            partition: index,
-                            batch,
-                            bytes,
-                        });
-                    }
-                    Err(error) => drain.unbuilt.push((Arc::clone(name), index, batch, error)),
+                let in_flight = state.in_flight.get(&leader).copied().unwrap_or(0);
+                if !state.connecting.contains(&leader) && in_flight < self.config.max_in_flight {
+                    by_leader.entry(leader).or_default().push(Ready {
+                        topic: name,
+                        topic_id: topic.id,
+                        index,
+                        partition,
+                    });
                 }
             }
         }
-        drain.by_leader.retain(|_, batches| !batches.is_empty());
+        for (leader, ready) in by_leader {
+            let mut batches = self.take_request(ready, state.identity);
+            for drained in &mut batches {
+                drained.batch.is_transactional = state.is_transactional;
+            }
+            state.transaction.is_started |= state.is_transactional;
+            *state.in_flight.entry(leader).or_default() += 1;
+            drain.by_leader.insert(leader, batches);
+        }
         drain
+    }
+
+    /// Takes the batches for one request, in the order of their topics. If not all fit into `max.request.size`, the oldest go first.
+    fn take_request(&self, mut ready: Vec<Ready<'_>>, identity: Option<Identity>) -> Vec<Drained> {
+        ready.sort_by_key(|it| it.partition.queue.front().map(|batch| batch.created));
+        let mut batches = Vec::new();
+        let mut bytes = 0_usize;
+        for it in ready {
+            bytes = bytes.saturating_add(it.partition.queue.front().map_or(0, PendingBatch::size));
+            if bytes > self.config.max_request_size && !batches.is_empty() {
+                break;
+            }
+            let batch = it.partition.take(&self.config, identity);
+            batches.extend(batch.map(|batch| Drained {
+                topic: Arc::clone(it.topic),
+                topic_id: it.topic_id,
+                partition: it.index,
+                batch,
+                identity: it.partition.identity,
+            }));
+        }
+        batches.sort_by(|a, b| a.topic.cmp(&b.topic).then(a.partition.cmp(&b.partition)));
+        batches
     }
 
     /// Holds back the batches for `leader` until [`end_connecting`](Self::end_connecting).

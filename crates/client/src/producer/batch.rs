@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use ottla_records::{
-    BatchBuilder, BatchView, Compression, Decompressor, HEADER_LEN, RecordDraft, RecordView,
-    recompute_crc,
+    BatchBuilder, BatchView, Decompressor, HEADER_LEN, RecordDraft, RecordView, recompute_crc,
 };
 use ottla_types::{ProducerEpoch, ProducerId, Saturate};
 use tokio::time::Instant;
@@ -27,7 +26,7 @@ const TRANSACTIONAL: u8 = 0x10;
 #[derive(Debug)]
 enum Content {
     Open(BatchBuilder),
-    Built(Vec<u8>),
+    Built(Bytes),
 }
 
 /// A batch for one partition. It is open while records are added. It is built when it is sent for
@@ -110,24 +109,33 @@ impl PendingBatch {
         })
     }
 
-    /// The bytes to send, with the producer's id, epoch and sequence number.
-    pub(super) fn bytes(&mut self, identity: Option<Identity>) -> Result<Bytes, ClientError> {
-        if let Content::Open(builder) = &mut self.content {
-            let builder = std::mem::take(builder);
-            let bytes = builder
-                .build()
-                .map_err(|error| ClientError::Records(error.to_string().into()))?;
-            self.content = Content::Built(bytes);
+    /// The bytes to send; empty before the batch is [sealed](Self::seal).
+    pub(super) fn bytes(&self) -> Bytes {
+        match &self.content {
+            Content::Open(_) => Bytes::new(),
+            Content::Built(bytes) => bytes.clone(),
         }
-        let Content::Built(bytes) = &mut self.content else {
-            return Ok(Bytes::new());
+    }
+
+    /// Builds the batch if it is open, and writes the producer's id, epoch and sequence number into it.
+    pub(super) fn seal(&mut self, identity: Option<Identity>) -> Result<(), ClientError> {
+        // The bytes are copied only if the connection still holds those of an earlier attempt.
+        let mut bytes = match &mut self.content {
+            Content::Open(builder) => {
+                let built = std::mem::take(builder).build();
+                let built =
+                    built.map_err(|error| ClientError::Records(error.to_string().into()))?;
+                BytesMut::from(Bytes::from(built))
+            }
+            Content::Built(bytes) => BytesMut::from(std::mem::take(bytes)),
         };
         if let (Some(identity), Some(sequence)) = (identity, self.sequence)
             && let Some((header, payload)) = bytes.split_first_chunk_mut()
         {
             stamp_producer(header, payload, identity, sequence, self.is_transactional);
         }
-        Ok(Bytes::copy_from_slice(bytes))
+        self.content = Content::Built(bytes.freeze());
+        Ok(())
     }
 
     /// Passes the result to the [`Delivery`]s of the records.
@@ -145,7 +153,7 @@ impl PendingBatch {
     /// configuration has for failures.
     pub(super) fn give_up(&mut self, topic: &str, config: &ProducerConfig, error: &ClientError) {
         if let Some(hook) = &config.on_failure
-            && self.bytes(None).is_ok()
+            && self.seal(None).is_ok()
         {
             self.for_each(|record| {
                 hook(&FailedRecord {
@@ -250,11 +258,6 @@ pub(super) fn upper_bound(draft: &RecordDraft<'_>) -> usize {
         + headers.sum::<usize>()
 }
 
-/// Whether batches are compressed, so that their size when sent is unknown before.
-pub(super) fn is_compressed(config: &ProducerConfig) -> bool {
-    config.compression != Compression::None
-}
-
 pub(super) fn stamp_producer(
     header: &mut [u8; HEADER_LEN],
     payload: &[u8],
@@ -293,9 +296,10 @@ mod tests {
     fn a_batch_with_producer_id_and_sequence_number_has_a_valid_checksum() {
         let mut batch = batch(&[b"one", b"two"]);
         batch.sequence = Some(7);
-        let bytes = batch
-            .bytes(Some((ProducerId(5), ProducerEpoch(3))))
+        batch
+            .seal(Some((ProducerId(5), ProducerEpoch(3))))
             .expect("builds");
+        let bytes = batch.bytes();
         let (view, _) = BatchView::parse(&bytes).expect("whole");
         view.check_crc().expect("stamped again");
         assert_eq!((view.producer_id().0, view.producer_epoch().0), (5, 3));
@@ -306,13 +310,13 @@ mod tests {
     fn the_halves_of_a_batch_keep_its_records_and_sequence_numbers() {
         let mut whole = batch(&[b"a", b"b", b"c"]);
         whole.sequence = Some(i32::MAX);
-        whole.bytes(None).expect("builds");
+        whole.seal(None).expect("builds");
         let [mut first, mut second] = whole.split(&ProducerConfig::default()).expect("splits");
         assert_eq!((first.count(), second.count()), (1, 2));
         assert_eq!((first.sequence, second.sequence), (Some(i32::MAX), Some(0)));
         let mut seen = Vec::new();
         for part in [&mut first, &mut second] {
-            part.bytes(None).expect("builds");
+            part.seal(None).expect("builds");
             part.for_each(|record| seen.extend_from_slice(record.value.expect("not null")));
         }
         assert_eq!(seen, b"abc");

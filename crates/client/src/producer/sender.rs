@@ -1,15 +1,18 @@
 //! The task that sends batches, and handles the responses.
 
-use std::{sync::Arc, time::Duration};
+use std::{future::pending, panic::resume_unwind, sync::Arc, time::Duration};
 
 use bytes::Bytes;
+use futures_util::future::Either;
 use ottla_protocol::{
     ApiKey, Records,
     messages::{InitProducerIdRequest, InitProducerIdResponse, ProduceRequest, ProduceResponse},
 };
+use ottla_records::Compression;
 use ottla_types::{ErrorCode, ProducerEpoch, ProducerId, TopicPartition};
 use tokio::{
     sync::oneshot,
+    task::{JoinError, spawn_blocking},
     time::{Instant, sleep, sleep_until, timeout},
 };
 
@@ -35,6 +38,9 @@ pub(super) const LAST_OF_VERSION_1: i16 = 11;
 /// The limit up to which the pause between the attempts of a batch doubles: the default of `retry.backoff.max.ms`.
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
+/// The size from which compressing a batch takes far longer than passing it to another thread.
+const COMPRESSED_APART_BYTES: usize = 64 << 10;
+
 /// Sends batches until the producer is closed and all of them are done.
 pub(super) async fn run(shared: Arc<Shared>) {
     tokio::select! {
@@ -58,11 +64,14 @@ async fn send_batches(shared: Arc<Shared>) {
         if drain.needs_metadata {
             shared.leaders.wanted.notify_one();
         }
-        let mut sent = !drain.unbuilt.is_empty();
-        give_up(&shared, drain.unbuilt);
+        let mut sent = !drain.by_leader.is_empty();
         for (leader, batches) in drain.by_leader {
-            sent = true;
-            dispatch(&shared, leader, batches);
+            let batches = seal(&shared, batches).await;
+            if batches.is_empty() {
+                shared.accumulator.landed(leader);
+            } else {
+                dispatch(&shared, leader, batches);
+            }
         }
         if let Some(transactions) = &shared.transactions
             && !drain.unadded.is_empty()
@@ -81,6 +90,30 @@ async fn send_batches(shared: Arc<Shared>) {
             () = sleep_until(alarm) => {}
         }
     }
+}
+
+/// Builds the batches of a request, and fails those that cannot be built. Large ones are compressed on threads of their own.
+async fn seal(shared: &Shared, batches: Vec<Drained>) -> Vec<Drained> {
+    let compresses = shared.config.compression != Compression::None;
+    let sealing = batches.into_iter().map(|mut drained| {
+        let is_slow = compresses && drained.batch.size() >= COMPRESSED_APART_BYTES;
+        let work = move || (drained.batch.seal(drained.identity), drained);
+        match is_slow {
+            true => Either::Left(spawn_blocking(work)),
+            false => Either::Right(async { Ok(work()) }),
+        }
+    });
+    let mut sealed = Vec::new();
+    for joined in Vec::from_iter(sealing) {
+        match joined.await.map_err(JoinError::try_into_panic) {
+            Ok((Ok(()), drained)) => sealed.push(drained),
+            Ok((Err(error), it)) => give_up(shared, [(it.topic, it.partition, it.batch, error)]),
+            Err(Ok(panic)) => resume_unwind(panic),
+            // The runtime is shutting down, and drops this task too.
+            Err(Err(_)) => pending().await,
+        }
+    }
+    sealed
 }
 
 /// Fails `batches`, and their transaction.
@@ -282,7 +315,7 @@ fn start(
         ..ProduceRequest::default()
     };
     for drained in batches {
-        let records = Records::Shared(vec![drained.bytes.clone().into()]);
+        let records = Records::Shared(vec![drained.batch.bytes().into()]);
         add_produce(
             &mut request,
             &drained.topic,

@@ -10,7 +10,7 @@ use crate::{
     TopicMetadata,
     producer::{
         Delivery, ProducerConfig,
-        batch::{Identity, PendingBatch, advance, is_compressed},
+        batch::{Identity, PendingBatch, advance},
         delivery::Outcome,
         partitioner::{Sticky, partition_for_key},
     },
@@ -100,8 +100,8 @@ impl Topic {
 }
 
 impl Partition {
-    /// Adds a record to the last batch, or to a new one if that is full. Also returns the number of
-    /// bytes that were added, and whether to wake the sender.
+    /// Adds a record of up to `size` bytes to the last batch, or to a new one if that would exceed `max_batch_bytes`. Also
+    /// returns the number of bytes that were added, and whether to wake the sender.
     pub(super) fn append(
         &mut self,
         config: &ProducerConfig,
@@ -109,17 +109,19 @@ impl Partition {
         index: usize,
         draft: &RecordDraft<'_>,
         size: usize,
+        max_batch_bytes: usize,
     ) -> (Delivery, usize, bool) {
         if let Some(batch) = self.queue.back_mut()
             && batch.is_open()
-            && batch.size().saturating_add(size) <= config.batch_size
+            && batch.size().saturating_add(size) <= max_batch_bytes
             && batch.attempts == 0
         {
             let before = batch.size();
             if let Some(delivery) = batch.append(draft) {
                 let added = batch.size().saturating_sub(before);
                 batch.memory = batch.memory.saturating_add(added);
-                return (delivery, added, false);
+                let is_due = before < config.batch_size && batch.size() >= config.batch_size;
+                return (delivery, added, is_due);
             }
         }
         let partition: i32 = index.saturate();
@@ -189,7 +191,7 @@ impl Partition {
         let full = self.queue.len() > 1
             || first.attempts > 0
             || !first.is_open()
-            || (first.size() >= config.batch_size && !is_compressed(config));
+            || first.size() >= config.batch_size;
         if full || hurry || first.number < self.flush_before {
             return Some(now);
         }

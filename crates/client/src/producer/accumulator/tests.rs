@@ -7,7 +7,9 @@ use crate::PartitionMetadata;
 fn next(accumulator: &Accumulator) -> Drained {
     let batches = accumulator.drain(Instant::now()).by_leader;
     accumulator.landed(0);
-    batches.into_values().flatten().next().expect("a batch")
+    let mut first = batches.into_values().flatten().next().expect("a batch");
+    first.batch.seal(first.identity).expect("builds");
+    first
 }
 
 fn append(accumulator: &Accumulator, partition: i32) {
@@ -39,7 +41,8 @@ fn retry(accumulator: &Accumulator, sent: Drained) {
 }
 
 fn id_and_sequence(sent: &Drained) -> (i64, i32) {
-    let (batch, _) = BatchView::parse(&sent.bytes).expect("valid");
+    let bytes = sent.batch.bytes();
+    let (batch, _) = BatchView::parse(&bytes).expect("valid");
     (batch.producer_id().0, batch.base_sequence())
 }
 
@@ -160,5 +163,42 @@ fn a_flush_concerns_only_earlier_batches() {
     assert!(!accumulator.is_flushed(&mut flush));
     acknowledge(&accumulator, &earlier);
     assert!(accumulator.is_flushed(&mut flush));
+    assert!(is_held_back(&accumulator));
+}
+
+fn append_kib(accumulator: &Accumulator, partition: i32, kib: usize) {
+    let value = vec![0; kib << 10];
+    let draft = RecordDraft {
+        value: Some(&value),
+        ..RecordDraft::default()
+    };
+    accumulator
+        .append("t", Some(partition), &draft)
+        .expect("fits");
+}
+
+#[test]
+fn a_growing_batch_is_due_at_the_batch_size_and_takes_records_while_it_waits() {
+    let accumulator = accumulator(true, Duration::from_secs(3600));
+    accumulator.let_batches_grow(64 << 10);
+    append_kib(&accumulator, 0, 10);
+    assert!(is_held_back(&accumulator));
+    append_kib(&accumulator, 0, 10);
+    let first = next(&accumulator);
+    (0..8).for_each(|_| append_kib(&accumulator, 0, 10));
+    acknowledge(&accumulator, &first);
+    let counts = [first, next(&accumulator), next(&accumulator)].map(|it| it.batch.count());
+    assert_eq!(counts, [2, 6, 2]);
+}
+
+#[test]
+fn a_request_keeps_to_its_limit() {
+    let accumulator = accumulator(false, Duration::ZERO);
+    for partition in [0, 1] {
+        append_kib(&accumulator, partition, 600);
+    }
+    for _ in 0..2 {
+        assert_eq!(accumulator.drain(Instant::now()).by_leader[&0].len(), 1);
+    }
     assert!(is_held_back(&accumulator));
 }
