@@ -26,15 +26,18 @@
 //! # }
 //! ```
 
+mod ahead;
 mod batches;
 mod cursor;
 mod decoding;
 mod filter;
+mod json_line;
 mod lane;
 mod problems;
 mod query;
 mod record;
 mod scan;
+mod selector;
 mod source;
 #[cfg(test)]
 mod tests;
@@ -42,6 +45,7 @@ mod time;
 mod topic;
 mod unexamined;
 
+pub use ahead::Ahead;
 pub use cursor::{Cursor, MAX_PARTITIONS};
 pub use filter::{Filter, InvalidSearch, SearchKind};
 pub use lane::{Direction, Range};

@@ -8,7 +8,7 @@ mod template;
 
 use std::io::Write as _;
 
-use ottla_client::ConsumedRecord;
+use ottla_client::{ConsumedRecord, PartitionBatches};
 use ottla_config::Properties;
 use ottla_operations::{
     records::Record,
@@ -104,9 +104,9 @@ pub(crate) enum Formatter {
         end: &'static str,
     },
     /// Each record as a line of JSON, as `ottla search` prints it.
-    Json(Option<Decoders>),
+    Json(Option<Box<Decoders>>),
     /// The fields that `--format` names.
-    Template(Template),
+    Template(Box<Template>),
     /// Nothing.
     NoOp,
 }
@@ -116,11 +116,11 @@ impl Formatter {
     pub(crate) fn of(parsed: &Parsed, client: &Properties, io: &Io) -> Result<Self, Exception> {
         if Format::parse(parsed.value("output")?)? == Format::Json {
             return Self::decoders(parsed, "--output json", &TEXT_OPTIONS, client, io)
-                .map(Self::Json);
+                .map(|it| Self::Json(it.map(Box::new)));
         }
         if let Some(text) = parsed.value("format")? {
             let decoders = Self::decoders(parsed, "--format", &TEXT_OPTIONS[1..], client, io)?;
-            return Template::parse(text, decoders).map(Self::Template);
+            return Template::parse(text, decoders).map(|it| Self::Template(Box::new(it)));
         }
         let kind = kind_of(parsed.value("formatter")?.unwrap_or_default())?;
         let properties = Self::properties(parsed, client, &io.err)?;
@@ -209,9 +209,22 @@ impl Formatter {
         Ok(properties)
     }
 
+    /// Decodes the values before the offset `end` on all cores. The next records that are written must be those of `fetched`.
+    pub(crate) fn decode_ahead(&mut self, fetched: &PartitionBatches, end: i64) {
+        let decoders = match self {
+            Self::Default(formatter) => formatter.decoders.as_mut().filter(|_| formatter.value),
+            Self::Json(decoders) => decoders.as_deref_mut(),
+            Self::Template(template) => template.value_decoders(),
+            Self::Coordinator { .. } | Self::NoOp => None,
+        };
+        if let Some(decoders) = decoders {
+            decoders.decode_ahead(fetched, end);
+        }
+    }
+
     /// Appends the record. `delivery` is its delivery count in a share group.
     pub(crate) fn write(
-        &self,
+        &mut self,
         partition: &TopicPartition,
         consumed: &ConsumedRecord<'_>,
         delivery: Option<i16>,
@@ -235,7 +248,7 @@ impl Formatter {
                     record.decoded_key = decoders.decode(Part::Key, partition, consumed)?;
                     record.decoded_value = decoders.decode(Part::Value, partition, consumed)?;
                 }
-                out.extend(record.json_line(&partition.topic).bytes());
+                record.write_json_line(&partition.topic, out);
                 Ok(())
             }
             Self::Template(template) => template.write(partition, consumed, out),
@@ -339,7 +352,7 @@ impl DefaultFormatter {
     }
 
     fn write(
-        &self,
+        &mut self,
         partition: &TopicPartition,
         consumed: &ConsumedRecord<'_>,
         delivery: Option<i16>,
@@ -401,13 +414,13 @@ impl DefaultFormatter {
     }
 
     fn decode(
-        &self,
+        &mut self,
         part: Part,
         is_printed: bool,
         partition: &TopicPartition,
         consumed: &ConsumedRecord<'_>,
     ) -> Result<Option<Decoded>, Exception> {
-        let Some(decoders) = self.decoders.as_ref().filter(|_| is_printed) else {
+        let Some(decoders) = self.decoders.as_mut().filter(|_| is_printed) else {
             return Ok(None);
         };
         let decoding = decoders.decode(part, partition, consumed)?.transpose();

@@ -420,6 +420,7 @@ fn print(
     let partition = batches.partition();
     let (mut next, mut is_cut, mut result) = (batches.from(), false, Ok(()));
     let mut unwritten = batches.from();
+    printer.prepare(batches, end);
     let read = batches.for_each(decompressor, |consumed| {
         if result.is_err() || printer.is_done() || consumed.record.offset.0 >= end {
             (next, is_cut) = (consumed.record.offset.0, true);

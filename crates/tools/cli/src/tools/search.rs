@@ -94,11 +94,17 @@ async fn execute(arguments: &Arguments, search: &Search, io: &Io) -> Result<i32,
     plan.decoder = Some(decoder);
     let records =
         (arguments.max_messages.or(arguments.last)).map_or(usize::MAX, Saturate::saturate);
-    let mut scan = Scan::new(topic, plan, Budget::new(records, u64::MAX, Duration::MAX));
+    let budget = Budget::new(records, u64::MAX, Duration::MAX);
+    let mut scan = Scan::new(topic, plan, budget).using_all_cores();
+    let mut line = Vec::new();
     let mut progress = Progress::new(io, scan.progress().1, arguments.quiet);
     let stop = loop {
         let written = match scan.step().await? {
-            Step::Record(record) => progress.print(&record.json_line(name)),
+            Step::Record(record) => {
+                line.clear();
+                record.write_json_line(name, &mut line);
+                progress.print(&line)
+            }
             Step::Stopped(stop) => break stop,
             _ => {
                 progress.update(scan.progress().0);

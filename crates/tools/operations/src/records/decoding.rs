@@ -39,6 +39,10 @@ impl Schemas {
         }
     }
 
+    pub(super) fn decodes(&self) -> bool {
+        self.decoder.decodes(Part::Key) || self.decoder.decodes(Part::Value)
+    }
+
     /// An id that must be loaded before `view` can be decoded.
     pub(super) fn missing(&self, view: &RecordView<'_>) -> Option<Needed> {
         let needed = |part| Some((part, self.decoder.needs(Raw::of_view(part, view))?));

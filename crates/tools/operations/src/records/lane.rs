@@ -11,14 +11,15 @@ use ottla_types::Saturate;
 use tokio::time::Instant;
 
 use super::{
+    ahead::{Ahead, Shown},
     batches::{self, MAX_BATCH_BYTES, Transactions},
-    decoding::{Lazy, Needed, Schemas},
-    filter::Filter,
+    decoding::Needed,
     problems::Problems,
     query::Seen,
-    record::{Borrowed, Keep, Marks, Record, Transaction},
+    record::{Borrowed, Record, Transaction},
+    selector::{Selection, Selector},
     source::{Fetched, Want},
-    unexamined::{Reason, Runs, Unexamined},
+    unexamined::{Runs, Unexamined},
 };
 
 const MAX_FETCH_BYTES: i32 = 2 << 20;
@@ -62,11 +63,10 @@ impl Range {
 /// The settings and counters that the lanes of a scan share.
 pub(super) struct Shared {
     pub(super) direction: Direction,
-    pub(super) filter: Filter,
-    pub(super) schemas: Option<Schemas>,
+    pub(super) selector: Selector,
+    pub(super) uses_all_cores: bool,
     /// The schema for which a lane has stopped in the middle of a response.
     pub(super) needed: Option<Needed>,
-    pub(super) keep: Keep,
     pub(super) shows_aborted: bool,
     /// The most records, and bytes, that a lane holds. It can always hold one record.
     pub(super) depth: usize,
@@ -87,49 +87,51 @@ impl Shared {
         self.deadline.is_some_and(|it| Instant::now() >= it)
     }
 
-    /// A copy of `borrowed` if it matches.
-    fn select(&mut self, borrowed: Borrowed<'_>, partition: i32) -> Result<Option<Record>, Reason> {
-        let lazy = Lazy::new(&borrowed.view, self.schemas.as_ref());
-        if !self.filter.matches(&lazy, &mut self.seen)? {
-            return Ok(None);
-        }
-        let mut record = borrowed.to_record(partition, self.keep);
-        (record.decoded_key, record.decoded_value) = lazy.finish();
-        if self.keep == Keep::Preview {
-            let value = match &record.decoded_value {
-                Some(Ok(decoded)) => Some(decoded.text.as_bytes()),
-                _ => borrowed.view.value,
-            };
-            if let Some(value) = value {
-                record.marks = Marks::new(value, self.filter.marks_in_value(value));
-            }
-            record.clip_decoded();
-        }
-        Ok(Some(record))
+    fn shows(&self, transaction: Transaction) -> bool {
+        transaction != Transaction::Aborted || self.shows_aborted
     }
 
-    /// Notes the schema that `record` needs, and says whether the lane has to wait for it.
-    fn must_wait(&mut self, record: &Borrowed<'_>) -> bool {
-        let schemas = (self.schemas.as_ref()).filter(|_| self.filter.is_in_time(&record.view));
-        self.needed = schemas.and_then(|it| it.missing(&record.view));
-        self.needed.is_some()
+    /// Selects the records of a response on all cores, if that is allowed and gains time.
+    fn select_ahead(
+        &mut self,
+        want: Want,
+        bytes: &[u8],
+        aborted: &[(i64, i64)],
+        offsets: std::ops::Range<i64>,
+    ) -> Ahead<Selection> {
+        if !self.uses_all_cores || !self.selector.is_costly() {
+            return Ahead::default();
+        }
+        let mut transactions = Transactions::new(aborted, want.is_stable);
+        let mut shown = Vec::new();
+        // The lane reports a corrupt batch when it gets there.
+        for batch in any_batches(bytes).map_while(Result::ok) {
+            match transactions.outcome(&batch, &mut self.decompressor) {
+                Ok(Some(transaction)) if self.shows(transaction) => {
+                    shown.push(Shown { batch, transaction });
+                }
+                Ok(_) => {}
+                Err(_) => break,
+            }
+        }
+        (self.selector).select_ahead(&shown, want.partition, offsets, self.lane_bytes)
     }
 }
 
 /// Matching records in the order of their offsets.
 #[derive(Default)]
 struct Queue {
-    records: VecDeque<Record>,
+    records: VecDeque<Box<Record>>,
     bytes: usize,
 }
 
 impl Queue {
-    fn push(&mut self, record: Record) {
+    fn push(&mut self, record: Box<Record>) {
         self.bytes += record.weight();
         self.records.push_back(record);
     }
 
-    fn pop(&mut self, direction: Direction) -> Option<Record> {
+    fn pop(&mut self, direction: Direction) -> Option<Box<Record>> {
         let record = match direction {
             Direction::Forward => self.records.pop_front(),
             Direction::Backward => self.records.pop_back(),
@@ -192,17 +194,18 @@ impl Lane {
     }
 
     pub(super) fn head(&self, direction: Direction) -> Option<&Record> {
-        match direction {
+        let head = match direction {
             Direction::Forward => self.ready.records.front(),
             Direction::Backward => self.ready.records.back(),
-        }
+        };
+        head.map(Box::as_ref)
     }
 
     pub(super) const fn frontier(&self) -> Option<i64> {
         self.frontier
     }
 
-    pub(super) fn pop(&mut self, direction: Direction) -> Option<Record> {
+    pub(super) fn pop(&mut self, direction: Direction) -> Option<Box<Record>> {
         self.ready.pop(direction)
     }
 
@@ -342,6 +345,7 @@ impl Lane {
     ) -> i64 {
         let mut transactions = Transactions::new(aborted, want.is_stable);
         let start = self.want(shared.direction).offset;
+        let mut ahead = shared.select_ahead(want, bytes, aborted, start..self.rest.high);
         let (mut reached, mut decoded) = (start, 0);
         for batch in any_batches(bytes) {
             let outcome = batch.and_then(|batch| {
@@ -377,9 +381,8 @@ impl Lane {
                     reached = window.low;
                 }
             }
-            let is_shown = |it: &Transaction| *it != Transaction::Aborted || shared.shows_aborted;
-            let (size, stopped_at) = match outcome.filter(is_shown) {
-                Some(outcome) => self.examine(&batch, outcome, reached, shared),
+            let (size, stopped_at) = match outcome.filter(|it| shared.shows(*it)) {
+                Some(outcome) => self.examine(&batch, outcome, reached, &mut ahead, shared),
                 None => (0, None),
             };
             decoded += size.max(batch.bytes().len());
@@ -403,6 +406,7 @@ impl Lane {
         batch: &AnyBatch<'_>,
         transaction: Transaction,
         from: i64,
+        ahead: &mut Ahead<Selection>,
         shared: &mut Shared,
     ) -> (usize, Option<i64>) {
         let mut decompressor = std::mem::take(&mut shared.decompressor);
@@ -413,9 +417,14 @@ impl Lane {
             if !(from..self.rest.high).contains(&offset) {
                 return ControlFlow::Continue(());
             }
-            if shared.must_wait(&record) {
+            let known = ahead.take(offset);
+            shared.needed = match known {
+                Some(_) => None,
+                None => shared.selector.missing_schema(&record),
+            };
+            if shared.needed.is_some() {
                 stopped_at = Some(offset);
-            } else if !self.offer(record, shared) {
+            } else if !self.offer(record, known, shared) {
                 stopped_at = Some(offset + 1);
             }
             stopped_at.map_or(ControlFlow::Continue(()), |_| ControlFlow::Break(()))
@@ -431,19 +440,24 @@ impl Lane {
         (size, stopped_at)
     }
 
-    /// Keeps `record` if it matches, and says whether the lane takes more.
-    fn offer(&mut self, record: Borrowed<'_>, shared: &mut Shared) -> bool {
+    /// Keeps `record` if it matches, and says whether the lane takes more. `known` is its result, if that was computed ahead.
+    fn offer(
+        &mut self,
+        record: Borrowed<'_>,
+        known: Option<Selection>,
+        shared: &mut Shared,
+    ) -> bool {
         let timestamp = record.view.timestamp;
-        let selected = shared.select(record, self.rest.partition);
-        if let Err(reason) = selected {
+        let select = || shared.selector.select(record, self.rest.partition);
+        let Selection { copy, seen } = known.unwrap_or_else(select);
+        shared.seen.add(seen);
+        if let Err(reason) = copy {
             let window = self.window.as_mut().map(|it| &mut it.unexamined);
             let runs = window.unwrap_or(&mut self.unexamined);
             runs.push(record.view.offset.0, reason);
         }
-        let kept = selected.unwrap_or_default();
-        // A JSON query or a decoder can take far longer on a response than the fetch did.
-        let is_quick = shared.filter.query().is_none() && shared.schemas.is_none();
-        let has_time = is_quick || !shared.is_late();
+        let kept = copy.unwrap_or_default();
+        let has_time = !shared.selector.is_costly() || !shared.is_late();
         let Some(window) = &mut self.window else {
             self.frontier = Some(timestamp);
             kept.into_iter().for_each(|kept| self.ready.push(kept));

@@ -7,6 +7,7 @@ mod document;
 mod jsonpath;
 mod literal;
 mod moment;
+mod nodes;
 mod numbers;
 mod parse;
 mod path;
@@ -17,9 +18,11 @@ mod typed;
 
 use std::{fmt, ops::Range};
 
-use serde_json::Value;
-
-use self::{document::Document, literal::Test, path::Path};
+use self::{
+    document::{Document, Selected},
+    literal::Test,
+    path::Path,
+};
 use super::{filter::MAX_MARKS, unexamined::Reason};
 
 /// A path, and the test that one of its values must pass.
@@ -36,16 +39,18 @@ impl Comparison {
     /// The result, or `None` if the path selects nothing. `passed` gets each value that passes.
     fn evaluate(
         &self,
-        document: &Document,
-        passed: &mut dyn FnMut(&Value),
+        document: &Document<'_>,
+        passed: &mut dyn FnMut(Selected<'_>),
     ) -> Result<Option<bool>, Reason> {
         let mut result = None;
         let mut failure = None;
-        self.path.select(document, &mut |value| {
+        self.path.select(document, &mut |selected| {
             let passes = match &self.test {
-                Some(test) => test.apply(value, document.has_times, passed),
+                Some(test) => test.apply(selected.value, document.has_times, &mut |value| {
+                    passed(Selected { value, ..selected });
+                }),
                 None => {
-                    passed(value);
+                    passed(selected);
                     Ok(true)
                 }
             };
@@ -87,6 +92,13 @@ pub(super) struct Seen {
     paths: u64,
 }
 
+impl Seen {
+    pub(super) const fn add(&mut self, other: Self) {
+        self.has_document |= other.has_document;
+        self.paths |= other.paths;
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Query {
     expression: Expression,
@@ -105,7 +117,7 @@ impl Query {
     pub(super) fn matches(&self, bytes: &[u8], seen: &mut Seen) -> Result<bool, Reason> {
         let document = Document::parse(bytes)?;
         match self.holds(seen, &mut |it| it.evaluate(&document, &mut |_| {}))? {
-            false if document.has_repeated_name() => Err(Reason::RepeatedName),
+            false if document.has_repeated_name => Err(Reason::RepeatedName),
             holds => Ok(holds),
         }
     }
@@ -141,12 +153,12 @@ impl Query {
             return Vec::new();
         };
         let mut passed = Vec::new();
-        let mut note = |value: &Value| {
-            passed.extend((passed.len() < MAX_MARKS).then_some(std::ptr::from_ref(value)));
+        let mut note = |selected: Selected<'_>| {
+            passed.extend((passed.len() < MAX_MARKS).then(|| selected.index()));
         };
         let mut comparisons = self.comparisons.iter();
         match comparisons.try_for_each(|it| it.evaluate(&document, &mut note).map(drop)) {
-            Ok(()) => document.places(bytes, passed),
+            Ok(()) => document.places(bytes, &Vec::from_iter(passed.into_iter().flatten())),
             Err(_) => Vec::new(),
         }
     }

@@ -2,13 +2,10 @@
 
 use std::ops::Range;
 
-use base64::{Engine, engine::general_purpose::STANDARD};
 use ottla_client::{RecordView, TimestampType};
-use ottla_types::{Saturate, text::Escaped};
-use serde::de::IgnoredAny;
-use serde_json::{Value, json};
+use ottla_types::Saturate;
 
-use crate::schemas::{Decoded, Decoding, SchemaId};
+use crate::schemas::{Decoded, Decoding};
 
 /// Bytes of a key or value that a list keeps.
 const PREVIEW_BYTES: usize = 1024;
@@ -168,15 +165,8 @@ impl Record {
 
     /// The approximate size in memory.
     pub fn weight(&self) -> usize {
-        let weight = |decoding: &Decoding| match decoding {
-            Some(Ok(it)) => {
-                let name = it.schema.as_ref().and_then(|it| it.name.as_ref());
-                it.text.len() + name.map_or(0, String::len)
-            }
-            Some(Err(error)) => error.weight(),
-            None => 0,
-        };
-        self.content.weight() + weight(&self.decoded_key) + weight(&self.decoded_value)
+        let decoded = decoding_weight(&self.decoded_key) + decoding_weight(&self.decoded_value);
+        self.content.weight() + decoded
     }
 
     /// Clips the decoded texts to the size of a preview.
@@ -212,74 +202,17 @@ impl Record {
             TimestampType::LogAppendTime => "LogAppendTime",
         })
     }
+}
 
-    /// The record as a line of JSON, with its line end. A key, value or header is `null`, a string,
-    /// or `{"base64": "..."}` if it is not UTF-8.
-    ///
-    /// A decoded key or value adds `decodedKey` or `decodedValue`, with the members `format` and `data`, and `schemaId` or
-    /// `schemaGuid` if it has a schema. If decoding has failed, the only member is `error`.
-    pub fn json_line(&self, topic: &str) -> String {
-        let content = &self.content;
-        let headers = content.headers.iter().map(|(name, value)| {
-            json!({"key": lossless(Some(name)), "value": lossless(value.as_deref())})
-        });
-        let document = json!({
-            "topic": topic,
-            "partition": self.partition,
-            "offset": self.offset,
-            "timestamp": self.timestamp,
-            "timestampType": self.timestamp_type_name(),
-            "transaction": self.transaction.name(),
-            "key": lossless(content.key.as_deref()),
-            "value": lossless(content.value.as_deref()),
-            "headers": headers.collect::<Value>(),
-        });
-        let mut text = document.to_string();
-        for (name, decoding) in [
-            ("decodedKey", &self.decoded_key),
-            ("decodedValue", &self.decoded_value),
-        ] {
-            match decoding {
-                Some(Ok(decoded)) => add_member(&mut text, name, decoded_json(decoded)),
-                Some(Err(error)) => {
-                    add_member(&mut text, name, json!({"error": error.to_string()}))
-                }
-                None => {}
-            }
+/// The bytes of memory that `decoding` owns.
+pub(super) fn decoding_weight(decoding: &Decoding) -> usize {
+    match decoding {
+        Some(Ok(it)) => {
+            let name = it.schema.as_ref().and_then(|it| it.name.as_ref());
+            it.text.len() + name.map_or(0, String::len)
         }
-        // The escapes are those of JSON, and keep a record from acting on a terminal.
-        format!("{}\n", Escaped(text))
-    }
-}
-
-/// Extends the text of an object that is not empty. A `Value` would round the numbers in `json`.
-fn add_member(object: &mut String, name: &str, json: impl std::fmt::Display) {
-    object.pop();
-    object.push_str(&format!(",\"{name}\":{json}}}"));
-}
-
-fn decoded_json(decoded: &Decoded) -> String {
-    let mut document = json!({"format": decoded.reading.name()});
-    if let Some(schema) = &decoded.schema {
-        document["format"] = schema.format.name().to_lowercase().into();
-        match schema.id {
-            SchemaId::Number(id) => document["schemaId"] = id.into(),
-            guid => document["schemaGuid"] = guid.to_string().into(),
-        }
-    }
-    let mut text = document.to_string();
-    match decoded.is_json() && serde_json::from_str::<IgnoredAny>(&decoded.text).is_ok() {
-        true => add_member(&mut text, "data", &decoded.text),
-        false => add_member(&mut text, "data", json!(decoded.text)),
-    }
-    text
-}
-
-fn lossless(bytes: Option<&[u8]>) -> Value {
-    match bytes.map(|bytes| (bytes, str::from_utf8(bytes))) {
-        None => Value::Null,
-        Some((_, Ok(text))) => text.into(),
-        Some((bytes, Err(_))) => json!({"base64": STANDARD.encode(bytes)}),
+        Some(Err(error)) => error.weight(),
+        None => 0,
     }
 }
 

@@ -20,6 +20,7 @@ use super::{
     problems::Problems,
     query::Seen,
     record::{Keep, Record},
+    selector::Selector,
     source::{Fetched, Source, Want},
     unexamined::Unexamined,
 };
@@ -186,10 +187,13 @@ impl<S: Source> Scan<S> {
             order: BinaryHeap::new(),
             shared: Shared {
                 direction: plan.direction,
-                filter: plan.filter,
-                schemas: plan.decoder.map(Schemas::new),
+                selector: Selector {
+                    filter: plan.filter,
+                    schemas: plan.decoder.map(Schemas::new),
+                    keep: plan.keep,
+                },
+                uses_all_cores: false,
                 needed: None,
-                keep: plan.keep,
                 shows_aborted: plan.shows_aborted,
                 depth,
                 lane_bytes: MAX_HELD_BYTES / 2 / count,
@@ -212,6 +216,13 @@ impl<S: Source> Scan<S> {
         scan.offsets = scan.offsets_left();
         scan.reorder();
         scan
+    }
+
+    /// Lets the scan start threads for JSON queries and for decoding. A scan within a broker leaves the other cores to its clients.
+    #[must_use]
+    pub const fn using_all_cores(mut self) -> Self {
+        self.shared.uses_all_cores = true;
+        self
     }
 
     /// Runs the first round of fetches, so that a refusal is known before a response begins.
@@ -258,7 +269,7 @@ impl<S: Source> Scan<S> {
             // Lanes may have been left out while the memory was full.
             self.reorder();
         }
-        Ok(Step::Record(record))
+        Ok(Step::Record(*record))
     }
 
     /// Runs the scan until it stops, or until its records weigh `max_bytes`.
@@ -329,7 +340,7 @@ impl<S: Source> Scan<S> {
 
     /// The paths of a JSON query that no record has had so far, which may be mistyped.
     pub fn missing_fields(&self) -> Vec<&str> {
-        let query = self.shared.filter.query();
+        let query = self.shared.selector.filter.query();
         query.map_or_else(Vec::new, |it| it.missing(self.shared.seen))
     }
 
@@ -418,7 +429,7 @@ impl<S: Source> Scan<S> {
     /// Loads each schema for which a lane stops, and lets it take the rest of its response.
     async fn load_schemas(&mut self, index: usize, want: Want, fetched: &Fetched) {
         while let Some(needed) = self.shared.needed.take()
-            && let Some(schemas) = &mut self.shared.schemas
+            && let Some(schemas) = &mut self.shared.selector.schemas
         {
             if let Some(failure) = schemas.load(needed).await.map(|it| it.to_string())
                 && self.schema_failures.len() < MAX_SCHEMA_FAILURES

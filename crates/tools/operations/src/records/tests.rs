@@ -299,6 +299,43 @@ async fn pages_count_each_unexamined_record_once() {
 }
 
 #[tokio::test]
+async fn a_scan_on_all_cores_has_the_outcome_of_one_without_threads() {
+    let mut log = Log::default();
+    for batch in 0..30 {
+        let values = Vec::from_iter((0..batch * 13).map(|index| match (batch + index) % 11 {
+            0 => "plain".to_owned(),
+            number => format!(r#"{{"a":{number},"pad":"{:200}"}}"#, ""),
+        }));
+        let records = Vec::from_iter(values.iter().map(|it| (batch, it.as_bytes())));
+        let codec = [Compression::None, Compression::Lz4][usize::from(batch % 3 == 0)];
+        log.append(BatchBuilder::new().compression(codec), &records);
+    }
+    let broker = Broker::new([log.clone(), log]);
+    for direction in [Direction::Forward, Direction::Backward] {
+        for (query, records) in [("a=3", usize::MAX), ("a>0", usize::MAX), ("a=3", 200)] {
+            let scan = || {
+                let mut plan = broker.plan(direction, &Cursor::default());
+                plan.filter = Filter::new(SearchKind::Json, query).unwrap();
+                Scan::new(
+                    broker.clone(),
+                    plan,
+                    Budget {
+                        records,
+                        ..UNLIMITED
+                    },
+                )
+            };
+            let alone = scan().collect(usize::MAX).await.unwrap();
+            let shared = scan().using_all_cores().collect(usize::MAX).await.unwrap();
+            assert!(alone.records.len() >= 200);
+            assert!(shared.records == alone.records, "{direction:?} {query}");
+            assert_eq!(shared.unexamined, alone.unexamined);
+            assert_eq!(shared.end, alone.end);
+        }
+    }
+}
+
+#[tokio::test]
 async fn a_time_range_holds_for_records_that_are_out_of_order() {
     let mut log = Log::default();
     log.append(

@@ -172,6 +172,12 @@ pub struct Codec {
 type Key = (SchemaId, Option<String>);
 type Loading = Result<Arc<LoadedSchema>, RegistryError>;
 
+/// A GUID is the same in all contexts.
+fn key(id: SchemaId, subject: Option<&str>) -> Key {
+    let subject = subject.filter(|_| matches!(id, SchemaId::Number(_)));
+    (id, subject.map(str::to_owned))
+}
+
 #[derive(Debug, Default)]
 struct Cache {
     entries: BTreeMap<Key, (Loading, Instant)>,
@@ -230,14 +236,22 @@ impl Codec {
 
     /// The schema with an id or a GUID. `subject` selects the context of an id.
     pub async fn schema(&self, id: SchemaId, subject: Option<&str>) -> Loading {
-        let subject = subject.filter(|_| matches!(id, SchemaId::Number(_)));
-        let key = (id, subject.map(str::to_owned));
+        let key = key(id, subject);
         if let Some(known) = self.cache.lock().get(&key, Instant::now()) {
             return known;
         }
-        let loading = self.fetch(id, subject).await;
+        let (_, subject) = &key;
+        let loading = self.fetch(id, subject.as_deref()).await;
         self.cache.lock().insert(key, &loading, Instant::now());
         loading
+    }
+
+    /// The schema with an id or a GUID, if it is in the cache.
+    pub(super) fn loaded(&self, id: SchemaId, subject: &str) -> Option<Arc<LoadedSchema>> {
+        let key = key(id, Some(subject));
+        let cache = self.cache.lock();
+        let (loading, _) = cache.entries.get(&key)?;
+        loading.as_ref().ok().cloned()
     }
 
     /// The schema of a version. The registry is asked each time.

@@ -178,6 +178,9 @@ impl<'a> Raw<'a> {
 #[derive(Clone, Debug)]
 pub struct Decoder {
     topic: String,
+    /// The subjects that select the contexts of the ids of keys and of values.
+    key_subject: String,
+    value_subject: String,
     codec: Option<Codec>,
     key: Reading,
     value: Reading,
@@ -189,8 +192,11 @@ pub struct Decoder {
 impl Decoder {
     /// A decoder with [`Reading::Auto`] for both parts. Without a codec, data with a schema id is an error.
     pub fn new(topic: impl Into<String>, codec: Option<Codec>) -> Self {
+        let topic = topic.into();
         Self {
-            topic: topic.into(),
+            key_subject: Part::Key.subject(&topic),
+            value_subject: Part::Value.subject(&topic),
+            topic,
             codec,
             key: Reading::Auto,
             value: Reading::Auto,
@@ -220,6 +226,16 @@ impl Decoder {
         self
     }
 
+    /// The name of the topic.
+    pub fn topic(&self) -> &str {
+        &self.topic
+    }
+
+    /// Whether `part` has another reading than [`Reading::Text`].
+    pub fn decodes(&self, part: Part) -> bool {
+        self.reading_of(part) != Reading::Text
+    }
+
     /// Whether `raw` is [assumed](Self::assuming_text) to be text, but appears to be Avro or Protobuf.
     pub(crate) fn is_wrongly_text(&self, raw: Raw<'_>) -> bool {
         let framed = raw.data.and_then(|data| Framed::read(raw.header, data));
@@ -245,6 +261,16 @@ impl Decoder {
         self.decode_raw(Raw::of_view(part, view)).await
     }
 
+    /// Like [`Self::decode_view`], but returns `None` if the registry would have to be asked, or has failed.
+    pub fn decode_loaded(&self, part: Part, view: &RecordView<'_>) -> Option<Decoding> {
+        let raw = Raw::of_view(part, view);
+        let schema = match self.needs(raw) {
+            Some(id) => Some(Ok(self.codec.as_ref()?.loaded(id, self.subject(part))?)),
+            None => None,
+        };
+        Some(self.read(raw, schema.as_ref(), &self.notation))
+    }
+
     /// Sets the decoded key and value of a whole record.
     pub async fn apply(&self, record: &mut Record) {
         record.decoded_key = self.decode(Part::Key, &record.content).await;
@@ -265,8 +291,8 @@ impl Decoder {
     }
 
     pub(crate) fn needs(&self, raw: Raw<'_>) -> Option<SchemaId> {
-        let framed = Framed::read(raw.header, raw.data?)?;
-        (self.resolve(raw) == Reading::Schema).then(|| framed.id())
+        let data = raw.data.filter(|_| self.resolve(raw) == Reading::Schema)?;
+        Some(Framed::read(raw.header, data)?.id())
     }
 
     pub(crate) async fn load(
@@ -277,7 +303,7 @@ impl Decoder {
         let Some(codec) = &self.codec else {
             return Err(DecodeError::schema("No schema registry is configured."));
         };
-        let schema = codec.schema(id, Some(&part.subject(&self.topic))).await;
+        let schema = codec.schema(id, Some(self.subject(part))).await;
         schema.map_err(|error| DecodeError {
             lacks_schema: true,
             is_outage: error.is_unreachable()
@@ -325,11 +351,22 @@ impl Decoder {
         }
     }
 
-    fn resolve(&self, raw: Raw<'_>) -> Reading {
-        let reading = match raw.part {
+    fn subject(&self, part: Part) -> &str {
+        match part {
+            Part::Key => &self.key_subject,
+            Part::Value => &self.value_subject,
+        }
+    }
+
+    const fn reading_of(&self, part: Part) -> Reading {
+        match part {
             Part::Key => self.key,
             Part::Value => self.value,
-        };
+        }
+    }
+
+    fn resolve(&self, raw: Raw<'_>) -> Reading {
+        let reading = self.reading_of(raw.part);
         if reading != Reading::Auto {
             return reading;
         }

@@ -2,7 +2,7 @@
 
 use std::{ops::Range, time::Duration};
 
-use ottla_client::{ConsumedRecord, TopicPartition};
+use ottla_client::{ConsumedRecord, PartitionBatches, TopicPartition};
 use tokio::time::Instant;
 
 use super::{Ended, OUTPUT_CLOSED, unknown_error};
@@ -95,6 +95,11 @@ impl<'a> Printer<'a> {
             Some(_) => tokio::time::timeout(self.patience(), work).await.ok(),
             None => Some(work.await),
         }
+    }
+
+    /// Prepares for the records of `fetched` before the offset `end`, which are printed next.
+    pub(crate) fn prepare(&mut self, fetched: &PartitionBatches, end: i64) {
+        self.formatter.decode_ahead(fetched, end);
     }
 
     /// Counts and prints a record. `delivery` is the delivery count in a share group.

@@ -3,10 +3,13 @@
 use std::pin::pin;
 
 use futures_util::FutureExt as _;
-use ottla_client::{ConsumedRecord, TopicPartition};
+use ottla_client::{ConsumedRecord, PartitionBatches, TopicPartition};
 use ottla_config::Properties;
-use ottla_operations::schemas::{
-    Codec, Decoder, Decoding, Notation, Part, Reading, URL_PROPERTY, is_registry_property,
+use ottla_operations::{
+    records::Ahead,
+    schemas::{
+        Codec, Decoder, Decoding, Notation, Part, Reading, URL_PROPERTY, is_registry_property,
+    },
 };
 use tokio::{runtime::Handle, task::block_in_place};
 
@@ -51,6 +54,9 @@ pub(crate) struct Decoders {
     key: Reading,
     value: Reading,
     notation: Notation,
+    /// The decoder for the topic of the last record.
+    last: Option<Decoder>,
+    values: Ahead<Decoding>,
 }
 
 impl Decoders {
@@ -87,20 +93,41 @@ impl Decoders {
             key,
             value,
             notation,
+            last: None,
+            values: Ahead::default(),
         }))
+    }
+
+    pub(super) fn decode_ahead(&mut self, fetched: &PartitionBatches, end: i64) {
+        let decoder = self.decoder(&fetched.partition().topic);
+        if decoder.decodes(Part::Value) {
+            self.values = Ahead::values(fetched, end, decoder);
+        }
+    }
+
+    fn decoder(&mut self, topic: &str) -> &Decoder {
+        self.last.take_if(|it| it.topic() != topic);
+        self.last.get_or_insert_with(|| {
+            let decoder = Decoder::new(topic, self.codec.clone());
+            decoder
+                .reading(self.key, self.value)
+                .notation(self.notation.clone())
+        })
     }
 
     /// Decodes one part of a record. It blocks while a schema is fetched, and fails only for an [outage](is_outage).
     pub(super) fn decode(
-        &self,
+        &mut self,
         part: Part,
         partition: &TopicPartition,
         consumed: &ConsumedRecord<'_>,
     ) -> Result<Decoding, Exception> {
-        let decoder = Decoder::new(&*partition.topic, self.codec.clone());
-        let decoder = decoder
-            .reading(self.key, self.value)
-            .notation(self.notation.clone());
+        if part == Part::Value
+            && let Some(decoding) = self.values.take(consumed.record.offset.0)
+        {
+            return Ok(decoding);
+        }
+        let decoder = self.decoder(&partition.topic);
         match wait(decoder.decode_view(part, &consumed.record)) {
             Some(Some(Err(error))) if error.is_outage() => {
                 Err(Exception::new(OUTAGE, error.to_string()))

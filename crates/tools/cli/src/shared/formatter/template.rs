@@ -76,31 +76,41 @@ impl Template {
         Ok(Self { pieces, decoders })
     }
 
+    /// The decoders, if values are printed.
+    pub(super) fn value_decoders(&mut self) -> Option<&mut Decoders> {
+        let is_value = |it: &Piece| matches!(it, Piece::Part(Part::Value));
+        self.decoders
+            .as_mut()
+            .filter(|_| self.pieces.iter().any(is_value))
+    }
+
     pub(super) fn write(
-        &self,
+        &mut self,
         partition: &TopicPartition,
         consumed: &ConsumedRecord<'_>,
         out: &mut Vec<u8>,
     ) -> Result<(), Exception> {
         let start = out.len();
         let mut pieces = self.pieces.iter();
-        let written = pieces.try_for_each(|it| self.write_piece(it, partition, consumed, out));
+        let written =
+            pieces.try_for_each(|it| it.write(self.decoders.as_mut(), partition, consumed, out));
         // A failure leaves no part of a line.
         written.inspect_err(|_| out.truncate(start))
     }
+}
 
-    fn write_piece(
+impl Piece {
+    fn write(
         &self,
-        piece: &Piece,
+        decoders: Option<&mut Decoders>,
         partition: &TopicPartition,
         consumed: &ConsumedRecord<'_>,
         out: &mut Vec<u8>,
     ) -> Result<(), Exception> {
         let record = &consumed.record;
-        match *piece {
-            Piece::Text(character) => out.extend(character.encode_utf8(&mut [0; 4]).bytes()),
-            Piece::Part(part) => {
-                let decoders = self.decoders.as_ref();
+        match *self {
+            Self::Text(character) => out.extend(character.encode_utf8(&mut [0; 4]).bytes()),
+            Self::Part(part) => {
                 let decoding = decoders.map(|it| it.decode(part, partition, consumed));
                 let decoded = decoding.transpose()?.flatten().transpose();
                 let bytes = if part == Part::Key {
@@ -113,17 +123,17 @@ impl Template {
                     None => out.extend_from_slice(bytes.unwrap_or_default()),
                 }
             }
-            Piece::Headers => {
+            Self::Headers => {
                 for (index, header) in record.headers.enumerate() {
                     out.extend((index > 0).then_some(b','));
                     out.extend([header.key, b":", header.value.unwrap_or_default()].concat());
                 }
             }
-            Piece::Topic => out.extend_from_slice(partition.topic.as_bytes()),
-            Piece::Partition => push(out, format_args!("{}", partition.partition)),
-            Piece::Offset => push(out, format_args!("{}", record.offset)),
-            Piece::Millis => push(out, format_args!("{}", record.timestamp)),
-            Piece::Time => out.extend(utc_millis(record.timestamp).bytes()),
+            Self::Topic => out.extend_from_slice(partition.topic.as_bytes()),
+            Self::Partition => push(out, format_args!("{}", partition.partition)),
+            Self::Offset => push(out, format_args!("{}", record.offset)),
+            Self::Millis => push(out, format_args!("{}", record.timestamp)),
+            Self::Time => out.extend(utc_millis(record.timestamp).bytes()),
         }
         Ok(())
     }

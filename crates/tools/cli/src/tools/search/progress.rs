@@ -36,13 +36,13 @@ impl<'a> Progress<'a> {
         }
     }
 
-    pub(super) fn print(&mut self, line: &str) -> io::Result<()> {
+    pub(super) fn print(&mut self, line: &[u8]) -> io::Result<()> {
         self.matches += 1;
         let out = &self.io.out;
         if self.bar.is_hidden() {
-            return out.bytes(line.as_bytes());
+            return out.bytes(line);
         }
-        (self.bar).suspend(|| out.bytes(line.as_bytes()).and_then(|()| out.flush()))
+        (self.bar).suspend(|| out.bytes(line).and_then(|()| out.flush()))
     }
 
     pub(super) fn update(&mut self, passed: u64) {

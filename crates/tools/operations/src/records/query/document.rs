@@ -1,85 +1,113 @@
-//! The value of a record as a tree, within limits that bound its memory.
+//! The value of a record as JSON, within limits that bound its memory.
 
-use std::ops::Range;
+use std::{cell::OnceCell, ops::Range};
 
 use ottla_types::Saturate;
 use serde::de::IgnoredAny;
-use serde_json::Value;
+use serde_json::{Deserializer, Value};
 
-use super::Reason;
+use super::{
+    Reason,
+    nodes::{Nodes, Place},
+};
 
-/// The most members and elements. The text of [`Reason::TooLarge`] repeats it.
-pub(super) const MAX_VALUES: u64 = 500_000;
-/// The deepest nesting. The text of [`Reason::TooDeep`] repeats it.
-pub(super) const MAX_DEPTH: u64 = 100;
-
-pub(super) struct Document {
-    /// An array whose only element is the value, so that a filter can test the value itself.
-    pub(super) wrapped: Value,
-    /// The work of one pass over the tree, in values and 64 bytes of text.
-    pub(super) weight: u64,
-    pub(super) depth: u64,
+pub(super) struct Document<'a> {
+    /// Of members with the same name, these have only the last value.
+    nodes: Nodes<'a>,
+    /// The tree that JSONPath needs.
+    wrapped: OnceCell<Value>,
+    bytes: usize,
+    /// Whether the document lacks a member of the text, because a later one has the same name.
+    pub(super) has_repeated_name: bool,
     /// Whether strings that spell a date or time are compared as such.
     pub(super) has_times: bool,
-    /// The number of names in the text.
-    names: usize,
 }
 
-impl Document {
-    pub(super) fn parse(bytes: &[u8]) -> Result<Self, Reason> {
-        let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
-        let (mut values, mut names, mut level, mut depth) = (0, 0, 0_u64, 0);
-        for token in tokens(bytes) {
-            match bytes[token.start] {
-                b'[' | b'{' => (values, level) = (values + 1, level + 1),
-                b']' | b'}' => level = level.saturating_sub(1),
-                b',' => values += 1,
-                b':' => names += 1,
-                _ => {}
-            }
-            depth = depth.max(level);
+/// A value that a path selects.
+#[derive(Clone, Copy)]
+pub(super) struct Selected<'a> {
+    pub(super) value: &'a Value,
+    /// A tree that contains the value, and the index of that tree among the document's values.
+    pub(super) tree: &'a Value,
+    pub(super) tree_index: usize,
+}
+
+impl Selected<'_> {
+    /// The index of the value among those of the document.
+    pub(super) fn index(self) -> Option<usize> {
+        let mut index = self.tree_index;
+        let mut found = None;
+        walk(self.tree, &mut |value| {
+            found = found.or_else(|| std::ptr::eq(value, self.value).then_some(index));
+            index += 1;
+        });
+        found
+    }
+}
+
+impl<'a> Document<'a> {
+    pub(super) fn parse(bytes: &'a [u8]) -> Result<Self, Reason> {
+        let text = str::from_utf8(bytes).map_err(|_| Reason::NotJson)?;
+        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+        let mut nodes = Nodes::for_text(text.len());
+        let mut source = Deserializer::from_str(text);
+        if nodes.read(&mut source).and_then(|()| source.end()).is_err() {
+            let is_json = |_: &Reason| serde_json::from_str::<IgnoredAny>(text).is_ok();
+            return Err(nodes.exceeded.filter(is_json).unwrap_or(Reason::NotJson));
         }
-        if values > MAX_VALUES || depth > MAX_DEPTH {
-            return Err(match serde_json::from_slice::<IgnoredAny>(bytes) {
-                Err(_) => Reason::NotJson,
-                Ok(_) if depth > MAX_DEPTH => Reason::TooDeep,
-                Ok(_) => Reason::TooLarge,
-            });
-        }
-        let value = serde_json::from_slice(bytes).map_err(|_| Reason::NotJson)?;
-        Ok(Self {
-            wrapped: Value::Array(vec![value]),
-            weight: 1 + values + Saturate::<u64>::saturate(bytes.len() / 64),
-            depth: depth.max(1),
+        let document = Self {
+            has_repeated_name: nodes.has_repeated_name,
+            nodes,
+            wrapped: OnceCell::new(),
+            bytes: text.len(),
             has_times: false,
-            names,
+        };
+        match document.has_repeated_name {
+            true => document.with_value(document.root().to_value()),
+            false => Ok(document),
+        }
+    }
+
+    /// A document that differs from this one only in its value.
+    pub(super) fn with_value(&self, value: Value) -> Result<Self, Reason> {
+        let mut nodes = Nodes::default();
+        let read = nodes.read(value);
+        read.map_err(|_| nodes.exceeded.unwrap_or(Reason::NotJson))?;
+        Ok(Self {
+            nodes,
+            wrapped: OnceCell::new(),
+            ..*self
         })
     }
 
+    pub(super) fn root(&self) -> Place<'_> {
+        self.nodes.root()
+    }
+
+    /// An array whose only element is the value, so that a filter can test the value itself.
+    pub(super) fn wrapped(&self) -> &Value {
+        (self.wrapped).get_or_init(|| Value::Array(vec![self.root().to_value()]))
+    }
+
     pub(super) fn value(&self) -> &Value {
-        &self.wrapped[0]
+        &self.wrapped()[0]
     }
 
-    /// Whether the tree lacks a member of the text, because a later one has the same name.
-    pub(super) fn has_repeated_name(&self) -> bool {
-        let mut names = 0;
-        walk(self.value(), &mut |value| {
-            names += value.as_object().map_or(0, serde_json::Map::len);
-        });
-        names != self.names
+    /// The work of one pass over the tree, in values and 64 bytes of text.
+    pub(super) fn weight(&self) -> u64 {
+        (self.nodes.len() + self.bytes / 64).saturate()
     }
 
-    /// The places in `bytes`, the text of this document, of the values at the addresses in `wanted`.
-    pub(super) fn places(&self, bytes: &[u8], mut wanted: Vec<*const Value>) -> Vec<Range<usize>> {
-        if self.has_repeated_name() {
+    pub(super) fn depth(&self) -> u64 {
+        self.nodes.depth.max(1)
+    }
+
+    /// The places in `bytes`, the text of this document, of the values with the indexes in `wanted`.
+    pub(super) fn places(&self, bytes: &[u8], wanted: &[usize]) -> Vec<Range<usize>> {
+        if self.has_repeated_name {
             return Vec::new();
         }
-        wanted.sort_unstable();
-        let mut is_wanted = Vec::new();
-        walk(self.value(), &mut |value| {
-            is_wanted.push(wanted.binary_search(&std::ptr::from_ref(value)).is_ok());
-        });
-        let mut is_wanted = is_wanted.into_iter();
+        let mut is_wanted = (0..self.nodes.len()).map(|index| wanted.contains(&index));
         let (mut places, mut open) = (Vec::new(), Vec::new());
         let mut tokens = tokens(bytes).peekable();
         while let Some(token) = tokens.next() {

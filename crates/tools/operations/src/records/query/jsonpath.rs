@@ -10,7 +10,7 @@ use serde_json::{Number, Value};
 
 use super::{
     Reason,
-    document::Document,
+    document::{Document, Selected},
     literal::{BAD_STRING, unquote},
     numbers::{self, Ranks},
     patterns,
@@ -80,20 +80,20 @@ impl JsonPath {
     /// Calls `each` for the selected values.
     pub(super) fn select(
         &self,
-        document: &Document,
-        each: &mut dyn FnMut(&Value),
+        document: &Document<'_>,
+        each: &mut dyn FnMut(Selected<'_>),
     ) -> Result<(), Reason> {
         let growth = self.growth;
-        let cost = (document.weight.saturating_pow(1 + growth.roots))
-            .saturating_mul(document.depth.saturating_pow(growth.descents))
+        let cost = (document.weight().saturating_pow(1 + growth.roots))
+            .saturating_mul(document.depth().saturating_pow(growth.descents))
             .saturating_mul(growth.fan_out);
         if cost > MAX_COST {
             return Err(Reason::TooCostly);
         }
         let ranks = (growth.has_filter).then(|| Ranks::new(&self.literals, document.value()));
         let ranks = ranks.filter(|it| !it.is_empty());
-        let replaced = ranks.as_ref().map(|it| it.replace(&document.wrapped));
-        let wrapped = replaced.as_ref().unwrap_or(&document.wrapped);
+        let replaced = ranks.as_ref().map(|it| it.replace(document.wrapped()));
+        let wrapped = replaced.as_ref().unwrap_or_else(|| document.wrapped());
         let on_itself = self
             .on_itself
             .as_ref()
@@ -108,10 +108,12 @@ impl JsonPath {
             return Err(Reason::OnlyMember);
         }
         for value in selected {
-            match &ranks {
-                Some(ranks) => each(&ranks.restore(value)),
-                None => each(value),
-            }
+            let restored = ranks.as_ref().map(|it| it.restore(value));
+            each(Selected {
+                value: restored.as_ref().unwrap_or(value),
+                tree: document.value(),
+                tree_index: 0,
+            });
         }
         Ok(())
     }

@@ -1,9 +1,14 @@
 //! The left side of a comparison: the part of a document that it looks at.
 
 use ottla_types::{Saturate, text::Quoted};
-use serde_json::Value;
 
-use super::{Reason, document::Document, jsonpath::JsonPath, literal::unquote};
+use super::{
+    Reason,
+    document::{Document, Selected},
+    jsonpath::JsonPath,
+    literal::unquote,
+    nodes::Place,
+};
 
 const MAX_STEPS: usize = 32;
 
@@ -57,11 +62,11 @@ impl Path {
     /// Calls `each` for the selected values.
     pub(super) fn select(
         &self,
-        document: &Document,
-        each: &mut dyn FnMut(&Value),
+        document: &Document<'_>,
+        each: &mut dyn FnMut(Selected<'_>),
     ) -> Result<(), Reason> {
         match self {
-            Self::Steps(steps) => follow(document.value(), steps, each),
+            Self::Steps(steps) => follow(document.root(), steps, each),
             Self::Json(path) => path.select(document, each)?,
         }
         Ok(())
@@ -129,46 +134,58 @@ fn name_step(name: &str) -> Result<Step, String> {
 }
 
 /// Reaches each value on at most one route, so the work is linear in the size of the document.
-fn follow(value: &Value, steps: &[Step], each: &mut dyn FnMut(&Value)) {
+fn follow(place: Place<'_>, steps: &[Step], each: &mut dyn FnMut(Selected<'_>)) {
     let Some((step, rest)) = steps.split_first() else {
-        return each(value);
+        let value = &place.to_value();
+        return each(Selected {
+            value,
+            tree: value,
+            tree_index: place.index,
+        });
     };
-    match (step, value) {
-        (Step::Each, Value::Array(elements)) => {
-            elements.iter().for_each(|it| follow(it, rest, each));
-        }
-        (Step::Each, Value::Object(members)) => {
-            members.values().for_each(|it| follow(it, rest, each));
-        }
-        (Step::Index(index), Value::Array(elements)) => {
-            let len: i64 = elements.len().saturate();
-            let index = usize::try_from(if *index < 0 { len + index } else { *index });
-            if let Some(element) = index.ok().and_then(|it| elements.get(it)) {
+    let mut children = place.children();
+    match step {
+        Step::Each => children.for_each(|it| follow(it, rest, each)),
+        Step::Index(index) if place.is_array() => {
+            let len = || -> i64 { place.children().count().saturate() };
+            let index = usize::try_from(if *index < 0 { len() + index } else { *index });
+            if let Some(element) = index.ok().and_then(|it| children.nth(it)) {
                 follow(element, rest, each);
             }
         }
-        (Step::Name(name), Value::Array(elements)) => {
+        Step::Index(_) => {}
+        Step::Name(name) if place.is_array() => {
             // In `items.0.sku`, the number is an index unless an element has it as a name.
-            let is_name = || elements.iter().any(|it| it.get(name).is_some());
-            match name.parse().ok().filter(|_| !is_name()) {
+            let has_name = |it: Place<'_>| it.children().any(|member| member.name() == name);
+            match name
+                .parse()
+                .ok()
+                .filter(|_| !place.children().any(has_name))
+            {
                 Some(index) => {
-                    (elements.get::<usize>(index).into_iter()).for_each(|it| follow(it, rest, each))
+                    (children.nth(index).into_iter()).for_each(|it| follow(it, rest, each))
                 }
-                None => elements.iter().for_each(|it| follow(it, steps, each)),
+                None => children.for_each(|it| follow(it, steps, each)),
             }
         }
-        (Step::Name(_), Value::Object(members)) => {
-            // A name may contain periods, as in {"http.status": 200}.
-            let (mut joined, mut steps) = (String::new(), steps);
-            while let [Step::Name(name), rest @ ..] = steps {
-                joined.push_str(name);
-                if let Some(member) = members.get(&joined) {
+        Step::Name(_) => {
+            for member in children {
+                if let Some(rest) = steps_after(member.name(), steps) {
                     follow(member, rest, each);
                 }
-                joined.push('.');
-                steps = rest;
             }
         }
-        _ => {}
     }
+}
+
+/// The steps after those that spell `name`. A name may contain periods, as in `{"http.status": 200}`.
+fn steps_after<'a>(mut name: &str, mut steps: &'a [Step]) -> Option<&'a [Step]> {
+    while let [Step::Name(part), rest @ ..] = steps {
+        name = match name.strip_prefix(part.as_str())? {
+            "" => return Some(rest),
+            tail => tail.strip_prefix('.')?,
+        };
+        steps = rest;
+    }
+    None
 }

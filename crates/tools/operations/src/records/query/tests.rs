@@ -1,7 +1,7 @@
 //! The notations of queries, and their answers.
 
 use super::{
-    document::{MAX_DEPTH, MAX_VALUES},
+    nodes::{MAX_DEPTH, MAX_VALUES},
     *,
 };
 
@@ -253,11 +253,11 @@ fn integers_of_64_bits_compare_exactly() {
 #[test]
 fn a_value_that_cannot_be_examined_is_not_a_mismatch() {
     let nested = |depth| "[".repeat(depth) + "1" + &"]".repeat(depth);
-    let (depth, values) = (
-        MAX_DEPTH.try_into().unwrap(),
-        MAX_VALUES.try_into().unwrap(),
-    );
-    let wide = format!("[{}1]", "1,".repeat(values));
+    let depth = MAX_DEPTH.try_into().unwrap();
+    let wide = format!("[{}1]", "1,".repeat(MAX_VALUES));
+    let members = String::from_iter((0..100).map(|it| format!(r#""m{it}":0,"#)));
+    let repeats_late = format!(r#"{{"b":[{{{members}"m\u0030":1}}]}}"#);
+    assert_eq!(answer("a=2", r#"{"a":1,"a":2}"#), Ok(true));
     assert_eq!(answer("$=1", &nested(depth)), Ok(true));
     for (query, json, reason) in [
         ("$[?@.id==42]", ORDER, Reason::OnlyMember),
@@ -282,6 +282,8 @@ fn a_value_that_cannot_be_examined_is_not_a_mismatch() {
         ),
         ("$..[?$..[?$..[?$..a]]]", &nested(20), Reason::TooCostly),
         ("a=1", r#"{"a":1,"a":2}"#, Reason::RepeatedName),
+        ("a=1", &repeats_late, Reason::RepeatedName),
+        ("a=1", r#"{"a":1,"b":"\ud800"}"#, Reason::NotJson),
         (
             "a=100000000000000000001",
             r#"{"a":100000000000000000000}"#,

@@ -32,21 +32,26 @@ impl Query {
         seen: &mut Seen,
         decode: &dyn Fn(&Notation) -> Result<String, Reason>,
     ) -> Result<bool, Reason> {
-        let mut last: Option<(Notation, Document)> = None;
+        let mut last: Option<(Notation, String)> = None;
         let mut evaluate = |comparison: &Comparison, notation: Notation| {
-            let mut document = match last.take().filter(|it| it.0 == notation) {
-                Some((_, document)) => document,
-                None => Document::parse(decode(&notation)?.as_bytes())?,
+            let (notation, text) = match last.take().filter(|(it, _)| *it == notation) {
+                Some(known) => last.insert(known),
+                None => {
+                    let text = decode(&notation)?;
+                    last.insert((notation, text))
+                }
             };
+            let mut document = Document::parse(text.as_bytes())?;
             document.has_times = notation.has_times_as_text;
-            let exceptions = exceptions(comparison, &notation);
-            for (name, notation) in &exceptions {
-                let other = Document::parse(decode(notation)?.as_bytes())?;
-                replace_members(&mut document.wrapped, other.wrapped, name);
+            for (name, notation) in exceptions(comparison, notation) {
+                let other = Document::parse(decode(&notation)?.as_bytes())?
+                    .root()
+                    .to_value();
+                let mut value = document.root().to_value();
+                replace_members(&mut value, other, name);
+                document = document.with_value(value)?;
             }
-            let result = comparison.evaluate(&document, &mut |_| {});
-            last = exceptions.is_empty().then_some((notation, document));
-            result
+            comparison.evaluate(&document, &mut |_| {})
         };
         self.holds(seen, &mut |comparison| {
             let mut notation = notation_of(comparison);
