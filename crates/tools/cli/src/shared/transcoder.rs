@@ -34,17 +34,18 @@ impl<R: Read> Read for Transcoder<R> {
                 return Ok(count);
             };
             let count = self.input.read(buffer)?;
-            self.decoded = Cursor::new(decode(decoder, &buffer[..count]));
+            decode(decoder, &buffer[..count], self.decoded.get_mut());
+            self.decoded.set_position(0);
             self.decoder.take_if(|_| count == 0);
         }
     }
 }
 
-/// Empty `bytes` end the stream.
-fn decode(decoder: &mut Decoder, mut bytes: &[u8]) -> Vec<u8> {
+/// Replaces `text` with the decoded `bytes`. Empty `bytes` end the stream.
+fn decode(decoder: &mut Decoder, mut bytes: &[u8], text: &mut Vec<u8>) {
     let is_last = bytes.is_empty();
     // A unit of UTF-16 grows by half at most, and the decoder holds back less than one character.
-    let mut text = vec![0; 2 * bytes.len() + 16];
+    text.resize(2 * bytes.len() + 16, 0);
     let mut length = 0;
     loop {
         let (result, read, written) =
@@ -52,8 +53,7 @@ fn decode(decoder: &mut Decoder, mut bytes: &[u8]) -> Vec<u8> {
         bytes = &bytes[read..];
         length += written;
         if result == DecoderResult::InputEmpty {
-            text.truncate(length);
-            return text;
+            return text.truncate(length);
         }
         text[length] = INVALID;
         length += 1;

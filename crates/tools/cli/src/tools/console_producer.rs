@@ -1,5 +1,6 @@
 //! `kafka-console-producer`: sends lines of standard input to a topic.
 
+mod bulk;
 mod encoding;
 mod failures;
 mod json;
@@ -7,6 +8,7 @@ mod known;
 mod lines;
 mod load;
 mod options;
+mod parser;
 mod preflight;
 mod quote;
 mod reader;
@@ -18,14 +20,15 @@ mod settings;
 use std::{cell::Cell, convert::Infallible, ffi::OsString};
 
 use encoding::Encoding;
-use lines::{IsHopeless, Lines};
+use lines::Lines;
 use load::Load;
 use options::USAGE;
 use ottla_client::{Admin, ClientError, Producer};
+use parser::Parser;
 use reader::LineReader;
 use retention::Retention;
 use sending::Sending;
-use settings::{Input, Settings};
+use settings::Settings;
 
 use crate::{
     args::{
@@ -131,7 +134,6 @@ fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: 
         let sending = Sending {
             producer: &producer,
             settings,
-            encoders,
             load: io.err.is_ottla().then_some(&load),
             err: &io.err,
             passed: Cell::new(0),
@@ -139,19 +141,16 @@ fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: 
             retention,
             lacks_topic: Cell::new(lacks_topic),
         };
-        let input = match sending.checks_encoding() && !io.interactive {
+        let parser = Parser::new(settings, reader, encoders, &io.err);
+        let input = match parser.checks_encoding() && !io.interactive {
             true => Box::new(Transcoder::new(input)),
             false => input,
-        };
-        let is_hopeless: IsHopeless = match settings.input {
-            Input::Json { .. } => json::is_hopeless,
-            Input::Text | Input::Unspecified => |_| false,
         };
         let work = async {
             let code = tokio::select! {
                 biased;
                 code = signals.next() => code,
-                sent = sending.all(Lines::spawn(input, prompt, is_hopeless), reader) => {
+                sent = sending.all(Lines::spawn(input, prompt, parser)) => {
                     sent.map_or_else(|exception| die(&io, &exception), |()| 0)
                 }
             };

@@ -1,13 +1,15 @@
-//! Lines of standard input, read by a separate thread, since reading blocks.
+//! Reads standard input in chunks of whole lines, and parses the chunks on other threads.
 
 use std::{
     io::{self, Read},
+    sync::Arc,
     thread,
 };
 
-use tokio::sync::mpsc;
+use tokio::{runtime::Handle, sync::mpsc, task::JoinHandle};
 
-use crate::io::Sink;
+use super::parser::{Parsed, Parser};
+use crate::{io::Sink, java::exception::Exception};
 
 const BUFFER: usize = 256 << 10;
 /// Most chunks that are read ahead.
@@ -18,38 +20,52 @@ const MAX_LINE: usize = 1 << 30;
 /// The length at which a line is first checked before its end.
 const FIRST_CHECK: usize = 1 << 20;
 
-/// Tells from the start of a line that it will be refused.
-pub(super) type IsHopeless = fn(&str) -> bool;
-
-type Chunk = io::Result<Vec<u8>>;
-
-/// Chunks of whole lines.
-pub(super) struct Lines(mpsc::Receiver<Chunk>);
+/// The records of an input, in chunks.
+pub(super) struct Lines(mpsc::Receiver<io::Result<JoinHandle<Parsed>>>);
 
 impl Lines {
     /// Starts reading. With a `prompt` it is shown before each wait for input. The start of a hopeless line is the last chunk.
-    pub(super) fn spawn(
-        input: Box<dyn Read + Send>,
-        prompt: Option<Sink>,
-        is_hopeless: IsHopeless,
-    ) -> Self {
+    pub(super) fn spawn(input: Box<dyn Read + Send>, prompt: Option<Sink>, parser: Parser) -> Self {
         let (sender, receiver) = mpsc::channel(AHEAD);
-        thread::spawn(move || read(input, prompt.as_ref(), is_hopeless, &sender));
+        let runtime = Handle::current();
+        let parser = Arc::new(parser);
+        thread::spawn(move || {
+            let mut lines = 0;
+            let is_hopeless = |start: &str| parser.is_hopeless(start);
+            read(input, prompt.as_ref(), is_hopeless, |chunk| {
+                let parsing = chunk.map(|chunk| {
+                    let parser = Arc::clone(&parser);
+                    let lines_before = lines;
+                    lines += split(&chunk).count() as u64;
+                    runtime.spawn_blocking(move || parser.parse(&chunk, lines_before))
+                });
+                sender.blocking_send(parsing).is_ok()
+            });
+        });
         Self(receiver)
     }
 
     /// The next chunk, `None` at the end.
-    pub(super) async fn next(&mut self) -> Option<Chunk> {
-        self.0.recv().await
+    pub(super) async fn next(&mut self) -> Result<Option<Parsed>, Exception> {
+        let Some(parsing) = self.0.recv().await else {
+            return Ok(None);
+        };
+        let parsed = parsing.map_err(|error| unreadable(&error))?.await;
+        parsed.map(Some).map_err(|error| unreadable(&error.into()))
     }
 }
 
-/// Reads until the end of the input, or until an error, which is the last chunk.
+pub(super) fn unreadable(error: &io::Error) -> Exception {
+    let text = format!("Standard input cannot be read: {error}");
+    Exception::new("java.io.IOException", text)
+}
+
+/// Reads until the end of the input, until an error, which is the last chunk, or until `deliver` returns false.
 fn read(
     mut input: Box<dyn Read + Send>,
     prompt: Option<&Sink>,
-    is_hopeless: IsHopeless,
-    chunks: &mpsc::Sender<Chunk>,
+    is_hopeless: impl Fn(&str) -> bool,
+    mut deliver: impl FnMut(io::Result<Vec<u8>>) -> bool,
 ) {
     let mut pending = Vec::new();
     let mut buffer = vec![0; BUFFER];
@@ -76,7 +92,7 @@ fn read(
             Err(error) => break Err(error),
         };
         let read = buffer.get(..count).unwrap_or_default();
-        let Some(end) = read.iter().rposition(|byte| *byte == b'\n') else {
+        let Some(end) = memchr::memrchr(b'\n', read) else {
             pending.extend_from_slice(read);
             continue;
         };
@@ -84,12 +100,11 @@ fn read(
         pending.extend_from_slice(lines);
         let chunk = std::mem::replace(&mut pending, tail.to_vec());
         next_check = FIRST_CHECK;
-        if chunks.blocking_send(Ok(chunk)).is_err() {
+        if !deliver(Ok(chunk)) {
             return;
         }
     };
-    // Fails only if the tool has ended.
-    drop(chunks.blocking_send(last));
+    deliver(last);
 }
 
 /// The lines of a chunk: they end with a line feed, a carriage return, or both.
@@ -99,8 +114,7 @@ pub(super) fn split(chunk: &[u8]) -> impl Iterator<Item = &[u8]> {
         if rest.is_empty() {
             return None;
         }
-        let end = rest.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
-        let Some(end) = end else {
+        let Some(end) = memchr::memchr2(b'\n', b'\r', rest) else {
             return Some(std::mem::take(&mut rest));
         };
         let (line, tail) = rest.split_at(end);
@@ -123,29 +137,27 @@ mod tests {
         assert_eq!(split(b"").count(), 0);
     }
 
+    fn chunks(input: impl Read + Send + 'static, is_hopeless: fn(&str) -> bool) -> Vec<Vec<u8>> {
+        let mut chunks = Vec::new();
+        read(Box::new(input), None, is_hopeless, |chunk| {
+            chunks.push(chunk.expect("readable"));
+            true
+        });
+        chunks
+    }
+
     #[test]
     fn an_endless_array_is_not_read_to_its_end() {
-        let (sender, mut receiver) = mpsc::channel(8);
-        read(
-            Box::new(io::repeat(b'[')),
-            None,
-            super::super::json::is_hopeless,
-            &sender,
-        );
-        let chunk = receiver.try_recv().expect("a chunk").expect("readable");
-        assert!(chunk.len() < 2 * FIRST_CHECK);
+        let chunks = chunks(io::repeat(b'['), super::super::json::is_hopeless);
+        assert!(chunks[0].len() < 2 * FIRST_CHECK);
     }
 
     #[test]
     fn chunks_hold_whole_lines() {
-        let (sender, mut receiver) = mpsc::channel(8);
         let input = (&b"one\n"[..]).chain(&b"two\nth"[..]).chain(&b"ree"[..]);
-        read(Box::new(input), None, |_| false, &sender);
-        drop(sender);
-        let mut chunks = Vec::new();
-        while let Ok(chunk) = receiver.try_recv() {
-            chunks.push(chunk.expect("readable"));
-        }
-        assert_eq!(chunks, [&b"one\n"[..], b"two\n", b"three"]);
+        assert_eq!(
+            chunks(input, |_| false),
+            [&b"one\n"[..], b"two\n", b"three"]
+        );
     }
 }

@@ -77,11 +77,8 @@ impl<'a> Load<'a> {
         }
     }
 
-    pub(super) fn note_line_ends(&self, chunk: &[u8]) {
-        let is_lone = |pair: &[u8]| pair[0] == b'\r' && pair[1] != b'\n';
-        if chunk.contains(&b'\r') && chunk.windows(2).any(is_lone) {
-            self.has_lone_return.set(true);
-        }
+    pub(super) fn note_lone_return(&self, is_present: bool) {
+        self.has_lone_return.update(|it| it || is_present);
     }
 
     /// Adds the result of sending `line`. Returns whether there is room for more.

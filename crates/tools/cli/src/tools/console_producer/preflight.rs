@@ -7,10 +7,9 @@ use std::{
 };
 
 use super::{
-    json,
-    lines::{self, Lines},
+    lines::{Lines, unreadable},
+    parser::Parser,
     retention::Retention,
-    sending::{json_record, refuse_nul, unicode, unreadable},
     settings::{Input, Settings},
 };
 use crate::{
@@ -38,23 +37,15 @@ pub(super) async fn check(
     if let (Some(mut file), Input::Json { keeps_partitions }) = (input_file(err), settings.input) {
         let start = file.stream_position().map_err(|error| unreadable(&error))?;
         let copy = file.try_clone().map_err(|error| unreadable(&error))?;
-        let mut chunks = Lines::spawn(
-            Box::new(Transcoder::new(Box::new(copy))),
-            None,
-            json::is_hopeless,
-        );
-        let mut number = 0;
-        while let Some(chunk) = chunks.next().await {
-            let chunk = chunk.map_err(|error| unreadable(&error))?;
-            refuse_nul(&chunk, number, Input::Json { keeps_partitions })?;
-            for bytes in lines::split(&chunk) {
-                number += 1;
-                let record = json_record(unicode(bytes, number)?, number, keeps_partitions)?;
-                let timestamp = record.and_then(|it| it.timestamp);
+        let parser = Parser::Json { keeps_partitions };
+        let mut chunks = Lines::spawn(Box::new(Transcoder::new(copy)), None, parser);
+        while let Some(chunk) = chunks.next().await? {
+            for label in &chunk.labels {
                 retention
-                    .check(timestamp, Some(number), settings, err)
+                    .check(label.timestamp, Some(label.line), settings, err)
                     .await?;
             }
+            chunk.failure.map_or(Ok(()), Err)?;
         }
         file.seek(SeekFrom::Start(start))
             .map_err(|error| unreadable(&error))?;

@@ -46,7 +46,14 @@ pub(super) struct LineReader {
     headers_key_separator: String,
     ignore_error: bool,
     null_marker: Option<String>,
-    line_number: u64,
+}
+
+/// A line of the input, without its line end.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Line<'a> {
+    /// The first line is 1.
+    pub(super) number: u64,
+    pub(super) text: &'a str,
 }
 
 /// A record, as parts of its line.
@@ -120,7 +127,6 @@ impl LineReader {
             headers_key_separator: text("headers.key.separator", ":"),
             ignore_error: is_set("ignore.error"),
             null_marker: properties.get("null.marker").map(str::to_owned),
-            line_number: 0,
         };
         reader.check()?;
         Ok(reader)
@@ -167,23 +173,14 @@ impl LineReader {
         }
     }
 
-    /// The number of the last line, from 1.
-    pub(super) const fn line_number(&self) -> u64 {
-        self.line_number
-    }
-
-    /// Passes over the next line if it is blank, unless that can stand for null.
-    pub(super) fn skip_blank(&mut self, line: &str) -> bool {
+    /// Whether `line` is blank, and that cannot stand for null.
+    pub(super) fn is_void(&self, line: &str) -> bool {
         let is_blank = |text: &str| text.trim().is_empty();
-        let skips = is_blank(line) && !self.null_marker.as_deref().is_some_and(is_blank);
-        self.line_number += u64::from(skips);
-        skips
+        is_blank(line) && !self.null_marker.as_deref().is_some_and(is_blank)
     }
 
-    /// The record of the next line.
-    pub(super) fn record<'a>(&mut self, line: &'a str) -> Result<LineRecord<'a>, Exception> {
-        self.line_number += 1;
-        let mut rest = line;
+    pub(super) fn record<'a>(&self, line: Line<'a>) -> Result<LineRecord<'a>, Exception> {
+        let mut rest = line.text;
         let mut headers = None;
         if self.parse_headers {
             headers = self.part(
@@ -198,7 +195,7 @@ impl LineReader {
             key = self.part(line, &mut rest, &self.key_separator, "key separator")?;
         }
         let headers = match headers {
-            Some(headers) if !self.is_null(headers) => self.split_headers(headers)?,
+            Some(headers) if !self.is_null(headers) => self.split_headers(headers, line.number)?,
             _ => Vec::new(),
         };
         Ok(LineRecord {
@@ -211,7 +208,7 @@ impl LineReader {
     /// Removes the part before `separator` from `rest`, and returns it.
     fn part<'a>(
         &self,
-        line: &str,
+        line: Line<'_>,
         rest: &mut &'a str,
         separator: &str,
         name: &str,
@@ -223,8 +220,8 @@ impl LineReader {
             }
             None if self.ignore_error => Ok(None),
             None => Err(Exception::kafka(format!(
-                "No {name} found on line number {}: '{line}'",
-                self.line_number
+                "No {name} found on line number {}: '{}'",
+                line.number, line.text
             ))),
         }
     }
@@ -232,23 +229,30 @@ impl LineReader {
     fn split_headers<'a>(
         &self,
         headers: &'a str,
+        number: u64,
     ) -> Result<Vec<(&'a str, Option<&'a str>)>, Exception> {
         let mut pairs: Vec<&str> = self.headers_separator.split(headers).collect();
         // As in Java's `split`, empty strings at the end are dropped, unless there is nothing else.
         while pairs.len() > 1 && pairs.last().is_some_and(|last| last.is_empty()) {
             pairs.pop();
         }
-        pairs.into_iter().map(|pair| self.header(pair)).collect()
+        pairs
+            .into_iter()
+            .map(|pair| self.header(pair, number))
+            .collect()
     }
 
-    fn header<'a>(&self, pair: &'a str) -> Result<(&'a str, Option<&'a str>), Exception> {
+    fn header<'a>(
+        &self,
+        pair: &'a str,
+        number: u64,
+    ) -> Result<(&'a str, Option<&'a str>), Exception> {
         let Some((key, value)) = pair.split_once(&self.headers_key_separator) else {
             if self.ignore_error {
                 return Ok((pair, None));
             }
             return Err(Exception::kafka(format!(
-                "No header key separator found in pair '{pair}' on line number {}",
-                self.line_number
+                "No header key separator found in pair '{pair}' on line number {number}"
             )));
         };
         if self.is_null(key) {
@@ -268,6 +272,10 @@ impl LineReader {
 mod tests {
     use super::*;
 
+    fn line(text: &str) -> Line<'_> {
+        Line { number: 2, text }
+    }
+
     fn reader(pairs: &[(&str, &str)]) -> LineReader {
         let properties = Properties::from_pairs(pairs.iter().copied());
         LineReader::of(&properties).expect("valid")
@@ -280,32 +288,34 @@ mod tests {
             value: Some("a\tb"),
             headers: Vec::new(),
         };
-        assert_eq!(reader(&[]).record("a\tb"), Ok(record));
+        assert_eq!(reader(&[]).record(line("a\tb")), Ok(record));
     }
 
     #[test]
     fn headers_key_and_value_are_cut_in_this_order() {
-        let mut reader = reader(&[
+        let reader = reader(&[
             ("parse.key", "true"),
             ("parse.headers", "TRUE "),
             ("null.marker", "NULL"),
         ]);
-        let record = reader.record("a:1,b:NULL\tNULL\tv\tw").expect("valid");
+        let record = reader
+            .record(line("a:1,b:NULL\tNULL\tv\tw"))
+            .expect("valid");
         assert_eq!(record.headers, [("a", Some("1")), ("b", None)]);
         assert_eq!((record.key, record.value), (None, Some("v\tw")));
-        let error = reader.record("x").expect_err("no delimiter");
+        let error = reader.record(line("x")).expect_err("no delimiter");
         assert_eq!(
             error.text(),
             "No headers delimiter found on line number 2: 'x'"
         );
-        let error = reader.record("NULL:1\tk\tv").expect_err("null");
+        let error = reader.record(line("NULL:1\tk\tv")).expect_err("null");
         assert!(error.text().starts_with("Header keys should not be equal"));
     }
 
     #[test]
     fn errors_may_be_ignored() {
-        let mut reader = reader(&[("parse.key", "true"), ("ignore.error", "true")]);
-        let record = reader.record("alone").expect("ignored");
+        let reader = reader(&[("parse.key", "true"), ("ignore.error", "true")]);
+        let record = reader.record(line("alone")).expect("ignored");
         assert_eq!((record.key, record.value), (None, Some("alone")));
     }
 

@@ -35,6 +35,8 @@ pub(super) struct Settings {
     pub(super) topic: String,
     pub(super) creates_topic: bool,
     pub(super) sync: bool,
+    /// Whether the user has set `batch.size`.
+    pub(super) has_batch_size: bool,
     /// The parts that the command line gives all records.
     pub(super) key: Option<String>,
     pub(super) headers: Vec<(String, String)>,
@@ -63,7 +65,10 @@ const OPTIONS: [(&str, &str, bool); 10] = [
 impl Settings {
     pub(super) fn of(parsed: &Parsed, err: &Sink) -> Result<Self, Mistake> {
         let bootstrap = parsed.value("bootstrap-server")?.unwrap_or_default();
-        let mut properties = properties(parsed, err)?;
+        let typed = typed_properties(parsed, err)?;
+        let has_batch_size = typed.get("batch.size").is_some()
+            || parsed.count(&["batch-size", "max-partition-memory-bytes"]) > 0;
+        let mut properties = with_options(&typed, parsed, err)?;
         let (key, option) = ("bootstrap.servers", "bootstrap-server");
         support::set_from_option(&mut properties, key, option, bootstrap, err)?;
         let ProducerSettings { client, config, .. } = ProducerSettings::of(&properties, err)?;
@@ -78,6 +83,7 @@ impl Settings {
             topic: parsed.value("topic")?.unwrap_or_default().to_owned(),
             creates_topic: parsed.has("create-topic"),
             sync: parsed.has("sync"),
+            has_batch_size,
             key: parsed.value("key")?.map(str::to_owned),
             headers: (parsed.values("header").into_iter().map(header)).collect::<Result<_, _>>()?,
             partition: partition(parsed)?,
@@ -117,7 +123,7 @@ fn partition(parsed: &Parsed) -> Result<Option<i32>, Exception> {
     }
 }
 
-fn properties(parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> {
+fn typed_properties(parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> {
     let mut file = None;
     for option in ["producer.config", "command-config"] {
         file = parsed.value(option)?.or(file);
@@ -127,8 +133,11 @@ fn properties(parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> {
         parsed.values("command-property"),
     ]
     .concat();
-    let mut properties = resolve(given::read(Owner::Client, file, &arguments, err)?)?;
-    let typed = properties.clone();
+    Ok(resolve(given::read(Owner::Client, file, &arguments, err)?)?)
+}
+
+fn with_options(typed: &Properties, parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> {
+    let mut properties = typed.clone();
     let (key, option) = ("compression.type", "compression-codec");
     // In Apache Kafka's tool, even the default of the option replaces the property.
     if parsed.has(option) || !err.is_ottla() {
@@ -152,7 +161,7 @@ fn properties(parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> {
             parsed.value(option)?.map(str::to_owned)
         };
         if let Some(value) = value {
-            given::check_option(Owner::Client, &typed, key, option, &value, err)?;
+            given::check_option(Owner::Client, typed, key, option, &value, err)?;
             properties.set(key, value);
         }
     }
