@@ -63,7 +63,7 @@ pub(crate) use alarm::Alarm;
 use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 pub use cleaning::{CleaningFault, CleaningJob};
 pub use counters::Traffic;
-pub(crate) use directories::BucketChange;
+pub(crate) use directories::{BucketChange, CheckpointScope};
 pub use directories::{Directories, Directory, DirectoryError, DirectoryMetrics};
 pub(crate) use fetch_wait::FetchWait;
 pub use log_creation::ApplyFault;

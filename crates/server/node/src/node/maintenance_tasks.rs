@@ -14,7 +14,8 @@ use ottla_types::{Now, Uuid};
 
 use super::Node;
 use crate::partitions::{
-    CleaningFault, CleaningJob, DirectoryError, Move, MoveFault, MoveStep, Output, Partition,
+    CheckpointScope, CleaningFault, CleaningJob, DirectoryError, Move, MoveFault, MoveStep, Output,
+    Partition,
 };
 
 impl Node {
@@ -75,7 +76,8 @@ impl Node {
         self.partitions
             .changed_logs()
             .review_files(now, directory, out);
-        self.partitions.checkpoint(now, directory, bytes_left, out)
+        self.partitions
+            .checkpoint(now, directory, bytes_left, CheckpointScope::Active, out)
     }
 
     /// The partitions of a log directory that need [`Self::checkpoint_log`], those with the most bytes to recover

@@ -12,7 +12,7 @@ use ottla_storage::{
     fs::File,
 };
 use ottla_types::{
-    Mono, Now, Uuid,
+    Mono, Now, Offset, Uuid,
     text::{Escaped, counted},
 };
 use parking_lot::Mutex;
@@ -37,11 +37,17 @@ pub(crate) struct ChangedLogs(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// The number of checkpoints of each log directory.
-    rounds: BTreeMap<Uuid, usize>,
+    cycles: BTreeMap<Uuid, Cycle>,
     /// The logs that wait to be opened again.
     waiting: BTreeMap<ReplicaId, Waiting>,
     deleted: BTreeMap<ReplicaId, Vec<Arc<dyn File>>>,
+}
+
+/// The checkpoints of a log directory that together compare all its logs.
+#[derive(Clone, Copy, Debug, Default)]
+struct Cycle {
+    rounds: usize,
+    done: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -53,22 +59,40 @@ struct Waiting {
 }
 
 impl Component<'_, ChangedLogs> {
-    /// Compares the logs of a directory with their files. Those that were written to are compared each time. Waits for the disk.
+    /// Compares the logs of a directory with their files. Those that were written to are compared each time, and those that have never
+    /// had a record are left out until then. Waits for the disk.
     pub(crate) fn review_files(&self, now: Now, directory: Uuid, out: &mut Vec<Output>) {
         let hosted = self.hosted.map.load_full();
-        let inside = || hosted.iter().filter(|it| it.directory() == directory);
-        let segments: usize = inside().map(|it| it.log().segment_count()).sum();
-        let rounds = segments.div_ceil(SEGMENTS_PER_ROUND).clamp(1, MOST_ROUNDS);
+        let is_inside = |it: &&Arc<Partition>| it.directory() == directory;
+        let unfinished = self.own.0.lock().cycles.remove(&directory);
+        let Cycle { rounds, done } = unfinished.unwrap_or_else(|| {
+            let counts = hosted
+                .iter()
+                .filter(is_inside)
+                .map(|it| it.log().segment_count());
+            let rounds = counts
+                .sum::<usize>()
+                .div_ceil(SEGMENTS_PER_ROUND)
+                .clamp(1, MOST_ROUNDS);
+            Cycle { rounds, done: 0 }
+        });
         let mut state = self.own.0.lock();
         state
             .waiting
             .retain(|id, _| self.hosted.in_service(*id).is_some());
-        let round = state.rounds.entry(directory).or_default();
-        *round = (*round + 1) % rounds;
-        let (round, waiting) = (*round, state.waiting.clone());
+        let rest = (done + 1 < rounds).then_some(Cycle {
+            rounds,
+            done: done + 1,
+        });
+        state.cycles.extend(rest.map(|it| (directory, it)));
+        let waiting = state.waiting.clone();
         drop(state);
-        for (index, partition) in inside().enumerate() {
-            let is_due = index % rounds == round || waiting.contains_key(&partition.id());
+        for (index, partition) in hosted.iter().enumerate() {
+            let is_due = (index % rounds == done && partition.log().log_end_offset() > Offset(0))
+                || waiting.contains_key(&partition.id());
+            if !(is_due || partition.is_active()) || !is_inside(&partition) {
+                continue;
+            }
             let was_written = partition.take_written();
             if was_written || is_due {
                 self.follow_files(now, partition, !is_due, out);

@@ -228,6 +228,7 @@ impl<'a> Component<'a, Cleaning> {
 
     /// Ends a cleaner thread's work on a log (K1).
     fn release<T>(&self, partition: &Partition, outcome: &Result<T, CleaningFault>) {
+        partition.note_activity();
         let id = id_of(partition);
         let mut state = self.own.state.lock();
         state.in_progress.remove(&id);

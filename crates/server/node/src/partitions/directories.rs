@@ -96,6 +96,8 @@ pub struct Directory {
     /// The contents of `cleaner-offset-checkpoint`: the first dirty offset of each compacted log.
     first_dirty: Mutex<PartitionOffsets>,
     partitions: AtomicU64,
+    /// Whether the next checkpoint must include the idle partitions, since one has left or the last checkpoint has failed.
+    needs_full_checkpoint: AtomicBool,
     /// The number of logs that this process has created in it.
     created: AtomicU64,
     is_cordoned: AtomicBool,
@@ -204,6 +206,7 @@ impl Directory {
     /// Subtracts a partition from the count of this directory.
     fn decrement_partitions(&self) {
         self.partitions.fetch_sub(1, Ordering::Relaxed);
+        self.needs_full_checkpoint.store(true, Ordering::Release);
     }
 
     /// The directory id.
@@ -217,6 +220,14 @@ impl Directory {
     pub fn path(&self) -> &Path {
         self.handle.path()
     }
+}
+
+/// The partitions whose offsets a checkpoint reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CheckpointScope {
+    /// Those that may have changed. A checkpoint that is running may be about to write the others.
+    Active,
+    All,
 }
 
 /// All log directories of the node.
@@ -377,19 +388,36 @@ impl Directories {
         &self,
         directory: &Directory,
         hosted: &Partitions,
+        scope: CheckpointScope,
     ) -> Result<(), DirectoryError> {
         if !directory.is_online() {
             return Ok(());
         }
-        self.report_error(directory, directory.write_checkpoints(hosted))?;
-        self.store_change(directory);
-        for partition in hosted.iter() {
-            if partition.unstored_cut().is_some() && partition.directory() == directory.id {
-                let stored = partition.store_cut(|end| directory.lower_offsets(partition, end));
-                self.report_error(directory, stored)?;
+        let is_full = directory
+            .needs_full_checkpoint
+            .swap(false, Ordering::AcqRel)
+            || scope == CheckpointScope::All;
+        let partitions = Vec::from_iter(hosted.iter().filter(|it| is_full || it.is_active()));
+        let inside = || {
+            partitions
+                .iter()
+                .filter(|it| it.directory() == directory.id)
+        };
+        inside().for_each(|it| it.rest());
+        let write = || {
+            directory.write_checkpoints(&partitions)?;
+            self.store_change(directory);
+            for partition in inside() {
+                partition.store_cut(|end| directory.lower_offsets(partition, end))?;
             }
-        }
-        self.report_error(directory, self.write_replica_list(directory, hosted))
+            self.write_replica_list(directory, &partitions)
+        };
+        let written = write().inspect_err(|_| {
+            directory
+                .needs_full_checkpoint
+                .store(true, Ordering::Release)
+        });
+        self.report_error(directory, written)
     }
 
     /// Writes the checkpoints of every online directory except some. Returns the first error.
@@ -400,7 +428,7 @@ impl Directories {
     ) -> Result<(), DirectoryError> {
         let mut outcome = Ok(());
         for directory in self.all.iter().filter(|it| !except.contains(&it.id)) {
-            let written = self.checkpoint_one(directory, hosted);
+            let written = self.checkpoint_one(directory, hosted, CheckpointScope::All);
             outcome = outcome.and(written);
         }
         outcome

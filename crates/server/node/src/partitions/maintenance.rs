@@ -23,7 +23,7 @@ use ottla_types::{Now, Offset, Saturate, Uuid};
 
 use super::{
     HostedPartitions,
-    directories::{Directory, DirectoryError, paths},
+    directories::{CheckpointScope, Directory, DirectoryError, paths},
     output::Output,
     partition::Partition,
 };
@@ -76,6 +76,7 @@ impl HostedPartitions {
         out: &mut Vec<Output>,
     ) {
         self.directories.list_synced(partition, end);
+        partition.note_activity();
         if !partition.is_syncing() {
             partition.synced(end, out);
             self.watermark_moved(now, partition, out);
@@ -169,9 +170,12 @@ impl HostedPartitions {
     }
 
     pub(super) fn partitions_in(&self, directory: Uuid) -> Vec<Arc<Partition>> {
-        let mut partitions = self.all_partitions();
-        partitions.retain(|partition| partition.directory() == directory);
-        partitions
+        let hosted = self.map.load();
+        hosted
+            .iter()
+            .filter(|it| it.directory() == directory)
+            .cloned()
+            .collect()
     }
 
     /// Takes a partition out of service after its log directory has failed.
@@ -315,6 +319,7 @@ impl HostedPartitions {
         now: Now,
         directory: Uuid,
         bytes_left: u64,
+        scope: CheckpointScope,
         out: &mut Vec<Output>,
     ) -> Result<(), DirectoryError> {
         let mut outcome = Ok(());
@@ -330,7 +335,7 @@ impl HostedPartitions {
         // Load the partitions again, since one may have been moved here meanwhile.
         let written = self.in_directory(directory, out, |directory| {
             let hosted = self.map.load_full();
-            self.directories.checkpoint_one(directory, &hosted)
+            self.directories.checkpoint_one(directory, &hosted, scope)
         });
         out.extend(self.deletions.take().into_iter().map(Output::Wake));
         let log_dir = self.directories.by_id(directory);
@@ -353,13 +358,26 @@ impl HostedPartitions {
         if !partition.has_unstored_start() {
             return true;
         }
-        let mut stored = self.checkpoint(now, partition.directory(), u64::MAX, out);
+        let mut stored = self.checkpoint(
+            now,
+            partition.directory(),
+            u64::MAX,
+            CheckpointScope::All,
+            out,
+        );
         if stored.as_ref().is_err_and(DirectoryError::is_shortage) {
             // The deletion itself may free the space.
             let deleted = self.retain(now, partition).map_err(DirectoryError::from);
             partition.report_log_failure(out);
-            stored =
-                deleted.and_then(|()| self.checkpoint(now, partition.directory(), u64::MAX, out));
+            stored = deleted.and_then(|()| {
+                self.checkpoint(
+                    now,
+                    partition.directory(),
+                    u64::MAX,
+                    CheckpointScope::All,
+                    out,
+                )
+            });
         }
         if let Err(error) = &stored {
             tracing::warn!(

@@ -20,6 +20,7 @@
 //!     the epoch of its append: a high watermark of a later epoch does not acknowledge it
 //! P6  reads take no lock: log end, high watermark and leader epoch are atomics
 
+mod activity;
 mod append_lock;
 mod arrivals;
 mod condition;
@@ -164,6 +165,7 @@ impl Deref for CurrentLog {
 /// A partition of which this node has a replica.
 pub struct Partition {
     identity: PartitionIdentity,
+    activity: activity::Activity,
     log: ArcSwap<PartitionLog>,
     config: ArcSwap<TopicConfig>,
     append_lock: AppendLock,
@@ -221,6 +223,7 @@ impl Partition {
         );
         Self {
             identity,
+            activity: activity::Activity::default(),
             writeback_mark: WritebackMark::new(log.log.size()),
             stored_start: stored_start::StoredStart::new(log.log.log_start_offset()),
             holds_remote_start: Mutex::new(false),
@@ -352,6 +355,7 @@ impl Partition {
     /// Orders a sync of the log. Calls before the sync begins share it.
     pub(crate) fn ask_sync(self: &Arc<Self>, out: &mut Vec<Output>) {
         if self.sync_turn.ask() {
+            self.note_activity();
             out.push(Output::Sync(Arc::clone(self)));
         }
     }
@@ -509,6 +513,7 @@ impl Partition {
         progress.wake_fetches_if(ReadBound::LogEnd, || has_rolled(former_end, log_end), out);
         let watermark = progress.role.high_watermark();
         let before = Offset(self.high_watermark.swap(watermark.0, Ordering::AcqRel));
+        self.note_activity();
         if watermark > before {
             // This also frees the transactions that have ended.
             let stable = self.log().last_stable_offset(watermark);

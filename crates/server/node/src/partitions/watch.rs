@@ -111,8 +111,10 @@ impl Component<'_, Watch> {
         followers.begin_round(clock, &self.own.fetches);
         followers.controller = Some(self.hosted.context.active_controller());
         let even_if_idle = followers.is_unreached(clock);
-        let waiting = hosted
+        let active = Vec::from_iter(hosted.iter().filter(|it| even_if_idle || it.is_active()));
+        let waiting = active
             .iter()
+            .copied()
             .filter_map(|it| Some((it, it.waiting_writes(even_if_idle)?)));
         let waiting: Vec<(&Arc<Partition>, WaitingWrites)> = waiting.collect();
         let mut samples: BTreeMap<Uuid, DiskSample<'_>> = BTreeMap::new();
@@ -123,7 +125,7 @@ impl Component<'_, Watch> {
             let sample = samples.entry(partition.directory()).or_default();
             sample.writes.push((id_of(partition), writes));
         }
-        for partition in hosted.iter() {
+        for partition in active {
             // The last step of a move holds the log while it waits for another disk.
             let is_appending = partition.is_appending()
                 && self

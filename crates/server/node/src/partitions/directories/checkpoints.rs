@@ -10,10 +10,7 @@ use ottla_types::{Offset, TopicPartition};
 use tracing::warn;
 
 use super::Directory;
-use crate::{
-    partitions::{map::Partitions, partition::Partition},
-    support::with_causes,
-};
+use crate::{partitions::partition::Partition, support::with_causes};
 
 /// The offsets in the checkpoint files of one log directory.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -164,6 +161,52 @@ impl Checkpoints {
     }
 }
 
+/// The differences from the offsets in one file.
+struct Changes<'a> {
+    stored: &'a PartitionOffsets,
+    /// The partitions whose offsets are not removed.
+    retired: &'a BTreeSet<TopicPartition>,
+    updated: Vec<(TopicPartition, Offset)>,
+    removed: Vec<TopicPartition>,
+}
+
+impl<'a> Changes<'a> {
+    const fn of(stored: &'a PartitionOffsets, retired: &'a BTreeSet<TopicPartition>) -> Self {
+        Self {
+            stored,
+            retired,
+            updated: Vec::new(),
+            removed: Vec::new(),
+        }
+    }
+
+    fn set(&mut self, name: &TopicPartition, offset: Option<Offset>) {
+        match offset {
+            _ if self.stored.get(name) == offset.as_ref() => {}
+            Some(offset) => self.updated.push((name.clone(), offset)),
+            None if self.retired.contains(name) => {}
+            None => self.removed.push(name.clone()),
+        }
+    }
+
+    const fn is_empty(&self) -> bool {
+        self.updated.is_empty() && self.removed.is_empty()
+    }
+
+    fn applied(self) -> PartitionOffsets {
+        let kept = self
+            .stored
+            .iter()
+            .map(|(name, offset)| (name.clone(), *offset));
+        // Collecting all entries at once fills the nodes of the map; inserting one by one leaves half of them empty.
+        let mut offsets = PartitionOffsets::from_iter(kept.chain(self.updated));
+        for name in &self.removed {
+            offsets.remove(name);
+        }
+        offsets
+    }
+}
+
 impl Directory {
     /// Removes the offsets of a partition that is about to be created from the files (D2). They may be those of a
     /// deleted topic with the same name, and would be taken for the new log's after a power cut.
@@ -207,24 +250,28 @@ impl Directory {
         }
     }
 
-    /// Writes the checkpoint files with the offsets of all partitions in this log directory.
+    /// Writes the checkpoint files with the current offsets of `partitions`, or without them if they are in another log directory.
     ///
-    /// Partitions whose logs are not opened yet keep the offsets that the files have (D2). So do retired ones, since
+    /// All others keep the offsets that the files have, such as those whose logs are not opened yet (D2). So do retired ones, since
     /// the start after a crash may keep their directories for an undelete.
     pub(super) fn write_checkpoints(
         &self,
-        hosted: &Partitions,
+        partitions: &[&Arc<Partition>],
     ) -> Result<(), StorageDirectoryError> {
         let retired = BTreeSet::from_iter(self.retired.lock().iter().map(|it| it.name()));
         let mut checkpoints = self.checkpoints.lock();
-        let (mut recovery_points, mut log_starts) = (Vec::new(), Vec::new());
-        let mut high_watermarks = Vec::new();
-        let inside = |partition: &&Arc<Partition>| {
-            partition.directory() == self.id && !partition.is_retired()
-        };
+        let mut recovery_points = Changes::of(&checkpoints.recovery_points, &retired);
+        let mut log_starts = Changes::of(&checkpoints.log_starts, &retired);
+        let mut high_watermarks = Changes::of(&checkpoints.high_watermarks, &retired);
         let mut starts = Vec::new();
-        for partition in hosted.iter().filter(inside) {
+        for partition in partitions.iter().filter(|it| !it.is_retired()) {
             let name = partition.name();
+            if partition.directory() != self.id {
+                for changes in [&mut recovery_points, &mut log_starts, &mut high_watermarks] {
+                    changes.set(&name, None);
+                }
+                continue;
+            }
             let log = partition.log();
             let start = log.log_start_offset();
             let is_tiered = log.tiering().is_tiered();
@@ -239,33 +286,25 @@ impl Directory {
                 }
             }
             // The start of a tiered log cannot be derived from its segments.
-            if is_tiered || log.segments().first().is_none_or(|(base, _)| start > *base) {
-                log_starts.push((name.clone(), start));
-            }
-            recovery_points.push((name.clone(), log.recovery_point()));
-            high_watermarks.push((name, partition.checkpointed_high_watermark()));
+            let is_needed =
+                is_tiered || log.segments().first().is_none_or(|(base, _)| start > *base);
+            log_starts.set(&name, is_needed.then_some(start));
+            recovery_points.set(&name, Some(log.recovery_point()));
+            high_watermarks.set(&name, Some(partition.checkpointed_high_watermark()));
         }
-        // This runs after the loop, so that a partition that is retired meanwhile is in at least one of the two lists.
-        let with_closed = |stored: &PartitionOffsets, open: Vec<_>| {
-            let closed = stored.iter().filter(|(name, _)| {
-                let partition = hosted.by_name(&name.topic, name.partition.0);
-                partition.is_none_or(|it| it.is_retired()) || retired.contains(*name)
-            });
-            let closed = closed.map(|(name, offset)| (name.clone(), *offset));
-            // Collecting all entries at once fills the nodes of the map; inserting one by one leaves half of
-            // them empty.
-            closed.chain(open).collect()
-        };
-        let now = Checkpoints {
-            recovery_points: with_closed(&checkpoints.recovery_points, recovery_points),
-            log_starts: with_closed(&checkpoints.log_starts, log_starts),
-            high_watermarks: with_closed(&checkpoints.high_watermarks, high_watermarks),
-            is_stale: false,
-        };
-        if *checkpoints == now {
+        let is_current = [&recovery_points, &log_starts, &high_watermarks]
+            .iter()
+            .all(|it| it.is_empty());
+        if is_current && !checkpoints.is_stale {
             // An idle node would not notice for days that the directory is gone.
             self.handle.check_present()?;
         } else {
+            let now = Checkpoints {
+                recovery_points: recovery_points.applied(),
+                log_starts: log_starts.applied(),
+                high_watermarks: high_watermarks.applied(),
+                is_stale: false,
+            };
             self.replace_checkpoints(&mut checkpoints, now)?;
         }
         for (partition, start, is_tiered) in starts {

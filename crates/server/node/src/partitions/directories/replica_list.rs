@@ -8,7 +8,7 @@
 //! L3  a compacted replica that is being added is noted with its leader epoch. The removal of a replica raises that
 //!     epoch, so an equal one at the next start proves that the other replicas have kept their tombstones for it
 
-use std::io;
+use std::{io, sync::Arc};
 
 use ottla_storage::broker::directory::{
     DirectoryError as StorageDirectoryError,
@@ -19,10 +19,7 @@ use parking_lot::Mutex;
 use tracing::warn;
 
 use super::{Directories, Directory};
-use crate::{
-    partitions::{map::Partitions, partition::Partition},
-    support::with_causes,
-};
+use crate::{partitions::partition::Partition, support::with_causes};
 
 /// The listed replicas of one log directory.
 #[derive(Debug, Default)]
@@ -126,7 +123,14 @@ impl Directories {
             .latest()
             .filter(|_| partition.config().cleanup.compact)?;
         let (topic, index) = id_of(partition);
-        let record = latest.image.topics().partition(topic, index)?;
+        let record = latest.image.topics().partition(topic, index);
+        if record.is_none_or(|it| {
+            it.adding_replicas.contains(&self.node) || !it.replicas.contains(&self.node)
+        }) {
+            // The result depends on the next images, which need not change the partition.
+            partition.note_activity();
+        }
+        let record = record?;
         let is_valid = record.adding_replicas.contains(&self.node)
             && !partition.lacks_deletions(Offset(i64::MAX));
         is_valid.then(|| partition.leader_epoch())
@@ -137,15 +141,15 @@ impl Directories {
         self.all.iter().for_each(|it| it.listed.remove(id));
     }
 
-    /// Lists the `hosted` partitions that have records, and writes the file if it has changed. Must follow a
+    /// Lists those of `partitions` that have records, and writes the file if it has changed. Must follow a
     /// checkpoint of the same partitions (L1).
     pub(super) fn write_replica_list(
         &self,
         directory: &Directory,
-        hosted: &Partitions,
+        partitions: &[&Arc<Partition>],
     ) -> Result<(), StorageDirectoryError> {
         let listed = &directory.listed;
-        for partition in hosted.iter() {
+        for partition in partitions {
             if partition.directory() != directory.id {
                 listed.remove(id_of(partition));
                 continue;

@@ -185,6 +185,7 @@ impl Directories {
                 first_dirty: Mutex::new(first_dirty),
                 partitions: AtomicU64::new(0),
                 created: AtomicU64::new(0),
+                needs_full_checkpoint: AtomicBool::new(true),
                 is_cordoned: AtomicBool::new(false),
                 is_avoided: AtomicBool::new(false),
                 // The marker beside the metadata log concerns replicas, not that directory.

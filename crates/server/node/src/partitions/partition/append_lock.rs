@@ -31,7 +31,9 @@ impl Partition {
         work: impl FnOnce(&mut Vec<Output>) -> T,
     ) -> T {
         let appending = self.append_lock.mutex.lock();
+        self.note_activity();
         let outcome = work(out);
+        self.note_activity();
         drop(appending);
         if self.change_role(now, out) {
             out.push(Output::RoleChanged(Arc::clone(self)));
@@ -56,6 +58,7 @@ impl Partition {
         {
             lock.has_next_role.store(false, Ordering::SeqCst);
             is_changed |= self.take_next_role(now, out);
+            self.note_activity();
             drop(appending);
             fence(Ordering::SeqCst);
         }

@@ -56,6 +56,7 @@ impl Partition {
             true => log.apply_retention(now, self.high_watermark()).map(drop),
             false => log.apply_log_start(now, self.high_watermark()).map(drop),
         };
+        self.note_activity();
         applied?;
         self.log().delete_pending(now)?;
         self.log().complete_list()

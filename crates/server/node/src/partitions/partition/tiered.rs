@@ -89,7 +89,7 @@ impl Partition {
             let log = self.log();
             log.tiering().set_tiered(is_tiered);
             if log.is(&self.log()) {
-                return;
+                return self.note_activity();
             }
         }
     }

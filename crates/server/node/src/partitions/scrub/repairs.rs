@@ -13,7 +13,7 @@ use tracing::{error, info, warn};
 
 use super::{Scrubber, rewrite};
 use crate::{
-    partitions::{Component, DirectoryError, Output, Partition, output::DiskTask},
+    partitions::{CheckpointScope, Component, DirectoryError, Output, Partition, output::DiskTask},
     support::{Summary, with_causes},
 };
 
@@ -459,8 +459,13 @@ impl Component<'_, Scrubber> {
                 .inspect_err(|_| partition.report_log_failure(out))?;
         }
         self.hosted.checkpoint_log(now, partition, out)?;
-        self.hosted
-            .checkpoint(now, partition.directory(), u64::MAX, out)
+        self.hosted.checkpoint(
+            now,
+            partition.directory(),
+            u64::MAX,
+            CheckpointScope::All,
+            out,
+        )
     }
 
     /// Returns whether there was progress.
