@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shlex
 import shutil
 import subprocess
@@ -77,15 +76,23 @@ def _pipe_through_kcat(stage: Stage, binary: Path) -> Sample:
     return sample
 
 
+def _objects(bucket: Path, pattern: str) -> list[Path]:
+    """The complete objects of the backup. An object that is still being written has a suffix."""
+    return [it for it in bucket.glob(f"ottla/backup/*/*/{pattern}") if not it.suffix]
+
+
+def _record_objects(bucket: Path) -> list[Path]:
+    """Small ranges of records share packs, and large ones have their own objects."""
+    return [*_objects(bucket, "packs/*"), *_objects(bucket, "topics/*/*")]
+
+
 def _has_restore_point(bucket: Path, size: int) -> bool:
     """Whether the bucket has that many bytes of records, and a restore point that was written after them."""
-
-    def objects(kind: str) -> list[os.stat_result]:
-        # An object that is still being written has a suffix.
-        return [it.stat() for it in bucket.glob(f"ottla/backup/*/*/{kind}/*") if not it.suffix]
-
-    packs = objects("packs")
-    return sum(it.st_size for it in packs) >= size and any(it.st_mtime_ns >= max(pack.st_mtime_ns for pack in packs) for it in objects("states"))
+    records = [it.stat() for it in _record_objects(bucket)]
+    if sum(it.st_size for it in records) < size:
+        return False
+    newest = max(it.st_mtime_ns for it in records)
+    return any(it.stat().st_mtime_ns >= newest for it in _objects(bucket, "states/*"))
 
 
 def _verify(site: Site, bucket: Path) -> None:
@@ -144,8 +151,8 @@ def _verification(stage: Stage, binary: Path) -> Sample:
 
 
 def _checksum_bucket(stage: Stage, _: Path) -> Sample:
-    packs = list(_bucket(stage).glob("ottla/backup/*/*/packs/*"))
-    return timed(lambda: process.run(["cksum", *packs], TIMEOUT_S))
+    objects = _record_objects(_bucket(stage))
+    return timed(lambda: process.run(["cksum", *objects], TIMEOUT_S))
 
 
 def _restore(stage: Stage, binary: Path) -> Sample:
