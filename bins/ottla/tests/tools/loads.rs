@@ -69,3 +69,35 @@ fn a_load_outlasts_an_outage_or_names_where_it_stopped() {
     assert_eq!(patient.0.wait().unwrap().code(), Some(0));
     assert_eq!(stored(&cluster), "a\nb\nc\n");
 }
+
+#[test]
+fn a_large_load_keeps_its_order_and_its_line_numbers() {
+    let cluster = Cluster::start(1);
+    let values = String::from_iter((1..=20_000).map(|number| format!("{number:0200}\n")));
+    let input = String::from_iter(values.lines().map(|value| format!("k:{value}\r\n")));
+    // Batches that grew beyond the topic's limit would be split, with a warning.
+    for (topic, limit, codec) in [("plain", 40_000, "none"), ("packed", 1 << 20, "zstd")] {
+        let create = format!("topics create {topic} -p 1 --config max.message.bytes={limit}");
+        tool(&cluster, &create).ok();
+        let options = format!("{topic} --key-separator : --compression-codec {codec}");
+        let ran = produce(&cluster, &options, &format!("{input}no key\n"));
+        assert!(
+            ran.code == Some(1)
+                && ran.err.contains("again from line 20001.")
+                && !ran.err.contains("MESSAGE_TOO_LARGE"),
+            "{ran:?}"
+        );
+        assert!(tool(&cluster, &format!("consume {topic} --until-end")).ok() == values);
+    }
+}
+
+#[test]
+fn values_that_are_decoded_on_several_threads_keep_their_order() {
+    let cluster = Cluster::start(1);
+    tool(&cluster, "topics create t -p 1").ok();
+    let numbers = String::from_iter((0..30_000).map(|number| format!("{number}\n")));
+    produce(&cluster, "t --value-format long", &numbers).ok();
+    assert!(tool(&cluster, "consume t --until-end --value-format long").ok() == numbers);
+    let matches = tool(&cluster, "search t --value-format long --regex ^2999.$").ok();
+    assert_eq!(matches.lines().count(), 10, "{matches}");
+}

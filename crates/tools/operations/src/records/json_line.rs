@@ -95,7 +95,7 @@ impl Line<'_> {
         let Some(bytes) = bytes else {
             return self.text("null");
         };
-        match str::from_utf8(bytes) {
+        match simdutf8::basic::from_utf8(bytes) {
             Ok(text) => self.value(text),
             Err(_) => self
                 .text(r#"{"base64":""#)

@@ -24,6 +24,12 @@ impl Bulk {
         }
     }
 
+    /// Returns to batches of `batch.size`, since a broker refuses the whole batch of an invalid record.
+    pub(super) fn note_refusal(&mut self, producer: &Producer) {
+        self.sent = None;
+        producer.let_batches_grow(0);
+    }
+
     /// Counts `bytes` that `producer` has got.
     pub(super) async fn add(&mut self, bytes: usize, producer: &Producer, settings: &Settings) {
         self.sent = self.sent.map(|it| it + bytes);

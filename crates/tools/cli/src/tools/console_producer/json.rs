@@ -1,13 +1,11 @@
 //! Records as lines of JSON, as the console consumers, `ottla search` and the console's export write them.
 //!
-//! No tree of a line is built. The members of an object stay text until their names have been checked.
-
-use std::fmt;
+//! No tree of a line is built. Strings are decoded in the pass that finds the members, and other values stay text until their names
+//! have been checked.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use jiter::{Jiter, JiterError, JiterErrorType, JsonErrorType, Peek};
 use ottla_operations::records::{Content, Headers};
-use serde::de::{Deserializer as _, Error as _, MapAccess, SeqAccess, Visitor};
-use serde_json::value::RawValue;
 
 use super::quote::shortened;
 
@@ -52,7 +50,10 @@ pub(super) fn is_hopeless(start: &str) -> bool {
 pub(super) fn parse(line: &str) -> Result<JsonRecord, String> {
     let members = object(line, MEMBERS, &DESCRIPTIVE).map_err(|mistake| match mistake {
         Mistake::NoObject => format!("{RULE}."),
-        Mistake::Syntax(error) => format!("{RULE}: {error}.").replace(" at line 1 column", " at column"),
+        Mistake::Syntax(error) => {
+            let column = line.len().min(error.index + 1);
+            format!("{RULE}: {} at column {column}.", error.error_type)
+        }
         Mistake::Repeated(name) => format!("It has the member {name:?} twice, with different values."),
         Mistake::Unknown(name, reason) if name == INCOMPLETE => {
             format!("It says that the export is incomplete: {reason}")
@@ -64,18 +65,22 @@ pub(super) fn parse(line: &str) -> Result<JsonRecord, String> {
     let [partition, timestamp, key, list, value] = members;
     let value = value.ok_or(r#"It has no member "value". A tombstone has "value":null."#)?;
     let [partition, timestamp, key, list] =
-        [partition, timestamp, key, list].map(|it| it.unwrap_or(NULL));
+        [partition, timestamp, key, list].map(|it| it.unwrap_or(Member::NULL));
     Ok(JsonRecord {
-        partition: number(partition, 0, "The partition must be a whole number from 0")?,
+        partition: number(
+            partition.text,
+            0,
+            "The partition must be a whole number from 0",
+        )?,
         timestamp: number(
-            timestamp,
+            timestamp.text,
             -1,
             "The timestamp must be whole milliseconds since 1970",
         )?,
         content: Content::new(
             bytes(key, "The key")?,
             bytes(value, "The value")?,
-            headers(list)?,
+            headers(list.text)?,
         ),
     })
 }
@@ -86,72 +91,101 @@ const INCOMPLETE: &str = "incomplete";
 
 enum Mistake {
     NoObject,
-    Syntax(serde_json::Error),
+    Syntax(JiterError),
     /// The name of a member, and the value of [`INCOMPLETE`].
     Unknown(String, String),
     /// The name of a member that has two values.
     Repeated(String),
 }
 
-impl Mistake {
-    fn is_cut(&self) -> bool {
-        matches!(self, Self::Syntax(error) if error.is_eof())
+impl From<JiterError> for Mistake {
+    fn from(error: JiterError) -> Self {
+        Self::Syntax(error)
     }
 }
 
-/// The texts of the members `names` of the object in `text`. It may also have the `ignored` ones.
+impl Mistake {
+    fn is_cut(&self) -> bool {
+        use JsonErrorType::{
+            EofWhileParsingList, EofWhileParsingObject, EofWhileParsingString, EofWhileParsingValue,
+        };
+        let Self::Syntax(error) = self else {
+            return false;
+        };
+        matches!(
+            error.error_type,
+            JiterErrorType::JsonError(
+                EofWhileParsingList
+                    | EofWhileParsingObject
+                    | EofWhileParsingString
+                    | EofWhileParsingValue
+            )
+        )
+    }
+}
+
+/// The value of a member, or an element of a list.
+struct Member<'a> {
+    text: &'a str,
+    /// The content, if the value is a string.
+    string: Option<Vec<u8>>,
+}
+
+impl<'a> Member<'a> {
+    const NULL: Self = Self {
+        text: NULL,
+        string: None,
+    };
+
+    /// Reads the next value of `parser`, whose input is `text`.
+    fn read(parser: &mut Jiter<'a>, text: &'a str) -> Result<Self, JiterError> {
+        let kind = parser.peek()?;
+        let start = parser.current_index();
+        let string = match kind {
+            Peek::String => Some(parser.known_str()?.into()),
+            _ => parser.known_skip(kind).map(|()| None)?,
+        };
+        let text = &text[start..parser.current_index()];
+        Ok(Self { text, string })
+    }
+}
+
+/// The members `names` of the object in `text`. It may also have the `ignored` ones.
 fn object<'a, const N: usize>(
     text: &'a str,
     names: [&str; N],
     ignored: &[&str],
-) -> Result<[Option<&'a str>; N], Mistake> {
+) -> Result<[Option<Member<'a>>; N], Mistake> {
     if !text.trim_start().starts_with('{') {
         return Err(Mistake::NoObject);
     }
-    let (mut parser, mut mistake) = (serde_json::Deserializer::from_str(text), None);
-    let members = parser.deserialize_map(Members {
-        names,
-        ignored,
-        mistake: &mut mistake,
-    });
-    let members = members.and_then(|it| parser.end().map(|()| it));
-    members.map_err(|error| mistake.unwrap_or(Mistake::Syntax(error)))
-}
-
-struct Members<'b, const N: usize> {
-    names: [&'b str; N],
-    ignored: &'b [&'b str],
-    mistake: &'b mut Option<Mistake>,
-}
-
-impl<'a, const N: usize> Visitor<'a> for Members<'_, N> {
-    type Value = [Option<&'a str>; N];
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    fn visit_map<A: MapAccess<'a>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-        let mut found = [None; N];
-        while let Some(name) = map.next_key::<String>()? {
-            let index = self.names.iter().position(|it| *it == name);
-            if index.is_none() && !self.ignored.contains(&name.as_str()) {
-                let reason = match name.as_str() {
-                    INCOMPLETE => shortened(map.next_value::<&RawValue>()?.get()),
-                    _ => String::new(),
-                };
-                *self.mistake = Some(Mistake::Unknown(shortened(&name), reason));
-                return Err(A::Error::custom("an unknown member"));
+    let mut parser = Jiter::with_tape(text, Vec::with_capacity(text.len()));
+    let mut found: [Option<Member<'a>>; N] = [const { None }; N];
+    let mut next = parser.next_object()?;
+    while let Some(name) = next {
+        if let Some(index) = names.iter().position(|it| *it == name) {
+            let member = Member::read(&mut parser, text)?;
+            if found[index]
+                .as_ref()
+                .is_some_and(|earlier| earlier.text != member.text)
+            {
+                return Err(Mistake::Repeated(names[index].to_owned()));
             }
-            let value = map.next_value::<&RawValue>()?;
-            let earlier = index.and_then(|index| found[index].replace(value.get()));
-            if earlier.is_some_and(|earlier| earlier != value.get()) {
-                *self.mistake = Some(Mistake::Repeated(name));
-                return Err(A::Error::custom("a repeated member"));
-            }
+            found[index] = Some(member);
+        } else if ignored.contains(&name) {
+            parser.next_skip()?;
+        } else {
+            let name = shortened(name);
+            let reason = match name.as_str() {
+                INCOMPLETE => shortened(Member::read(&mut parser, text)?.text),
+                _ => String::new(),
+            };
+            return Err(Mistake::Unknown(name, reason));
         }
-        Ok(found)
+        next = parser.next_key()?;
     }
+    parser.finish()?;
+    Ok(found)
 }
 
 fn number<T: TryFrom<i64>>(text: &str, min: i64, rule: &str) -> Result<Option<T>, String> {
@@ -162,58 +196,32 @@ fn number<T: TryFrom<i64>>(text: &str, min: i64, rule: &str) -> Result<Option<T>
     }
 }
 
-fn bytes(text: &str, subject: &str) -> Result<Option<Vec<u8>>, String> {
-    let string = |text: &str| match text.starts_with('"') {
-        true => serde_json::from_str::<String>(text).map_err(|error| {
-            let error = error.to_string();
-            let reason = error.split(" at line ").next().unwrap_or_default();
-            format!("{subject} is no valid string: {reason}.")
-        }),
-        false => Err(format!(
-            r#"{subject} must be a string, null or {{"base64":"..."}}."#
-        )),
-    };
-    if let Ok([Some(encoded)]) = object(text, ["base64"], &[]) {
-        let decoded = STANDARD.decode(string(encoded)?).map(Some);
-        return decoded.map_err(|error| format!("{subject} is not valid Base64: {error}"));
+fn bytes(member: Member<'_>, subject: &str) -> Result<Option<Vec<u8>>, String> {
+    if member.string.is_some() || member.text == NULL {
+        return Ok(member.string);
     }
-    (text != NULL)
-        .then(|| string(text).map(String::into_bytes))
-        .transpose()
+    let encoded = object(member.text, ["base64"], &[])
+        .ok()
+        .and_then(|[it]| it?.string);
+    let encoded = encoded
+        .ok_or_else(|| format!(r#"{subject} must be a string, null or {{"base64":"..."}}."#))?;
+    let decoded = STANDARD.decode(encoded).map(Some);
+    decoded.map_err(|error| format!("{subject} is not valid Base64: {error}"))
 }
 
 fn headers(list: &str) -> Result<Headers, String> {
+    let mut headers = Headers::new();
     if list == NULL {
-        return Ok(Headers::new());
+        return Ok(headers);
     }
-    if !list.starts_with('[') {
-        return Err(HEADERS.to_owned());
+    let mut parser = Jiter::new(list);
+    let mut next = parser.next_array();
+    while next.ok().ok_or(HEADERS)?.is_some() {
+        let element = Member::read(&mut parser, list).ok().ok_or(HEADERS)?;
+        headers.push(header(element.text)?);
+        next = parser.array_step();
     }
-    let mut mistake = HEADERS.to_owned();
-    let headers = serde_json::Deserializer::from_str(list).deserialize_seq(List(&mut mistake));
-    headers.ok().ok_or(mistake)
-}
-
-/// Reads headers, and keeps the mistake of the first invalid one.
-struct List<'b>(&'b mut String);
-
-impl<'a> Visitor<'a> for List<'_> {
-    type Value = Headers;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a list")
-    }
-
-    fn visit_seq<A: SeqAccess<'a>>(self, mut elements: A) -> Result<Headers, A::Error> {
-        let mut headers = Headers::new();
-        while let Some(element) = elements.next_element::<&RawValue>()? {
-            headers.push(header(element.get()).map_err(|mistake| {
-                *self.0 = mistake;
-                A::Error::custom("an invalid header")
-            })?);
-        }
-        Ok(headers)
-    }
+    Ok(headers)
 }
 
 fn header(text: &str) -> Result<(Vec<u8>, Option<Vec<u8>>), String> {
@@ -222,4 +230,60 @@ fn header(text: &str) -> Result<(Vec<u8>, Option<Vec<u8>>), String> {
     };
     let key = bytes(key, "A header's key")?.ok_or("A header's key cannot be null.")?;
     Ok((key, bytes(value, "A header's value")?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LINE: &str = r#"{"offset":-1.5e3,"key":{"base64":"/w=="}, "value" : "a\"\ud83d\ude00","partition":2,"timestamp":-1,
+        "headers":[{"key":"h","value":null} ,{"value":"","key":"i"}],"decodedValue":{"data":[true,false,{}]},"partition":2}"#;
+
+    #[test]
+    fn a_line_has_all_parts_of_its_record() {
+        let record = parse(LINE).expect("valid");
+        let headers = vec![(b"h".into(), None), (b"i".into(), Some(Vec::new()))];
+        assert_eq!(
+            record.content,
+            Content::new(Some(vec![0xff]), Some("a\"😀".into()), headers)
+        );
+        assert_eq!((record.partition, record.timestamp), (Some(2), Some(-1)));
+    }
+
+    #[test]
+    fn no_start_of_a_valid_line_is_hopeless() {
+        for end in 0..=LINE.len() {
+            assert!(!is_hopeless(&LINE[..end]), "{}", &LINE[..end]);
+        }
+    }
+
+    #[test]
+    fn a_mistake_is_named() {
+        for (line, reason) in [
+            (r#"{"value":1}"#, "The value must be a string, null or"),
+            (
+                r#"{"value":"a","value":"b"}"#,
+                r#"the member "value" twice"#,
+            ),
+            (r#"{"value":"a"} x"#, "trailing characters at column 15."),
+            (
+                r#"{"value":"a""#,
+                "EOF while parsing an object at column 12.",
+            ),
+            (r#"{"value":"\ud800"}"#, "hex escape at column"),
+            (
+                r#"{"value":null,"headers":{}}"#,
+                "The headers must be a list",
+            ),
+            (
+                r#"{"value":null,"headers":["a"]}"#,
+                "The headers must be a list",
+            ),
+            (r#"{"value":null,"partition":"1"}"#, r#"from 0, not "1"."#),
+            (r#"{"incomplete":"cut"}"#, r#"is incomplete: "cut""#),
+        ] {
+            let error = parse(line).expect_err(line);
+            assert!(error.contains(reason), "{line}: {error}");
+        }
+    }
 }

@@ -12,7 +12,7 @@ use super::{
 use crate::{io::Sink, java::exception::Exception};
 
 pub(super) const SERIALIZATION: &str = "org.apache.kafka.common.errors.SerializationException";
-const BYTE_ORDER_MARK: &str = "\u{feff}";
+const BYTE_ORDER_MARK: char = '\u{feff}';
 
 pub(super) enum Parser {
     Json { keeps_partitions: bool },
@@ -286,7 +286,7 @@ fn refuse_nul(chunk: &[u8], lines_before: u64, input: Input) -> Result<(), Excep
 
 /// The text of line `number`, without a byte order mark. Joined files have one in later lines too.
 fn unicode(bytes: &[u8], number: u64) -> Result<&str, Exception> {
-    let text = str::from_utf8(bytes).map_err(|_| {
+    let text = simdutf8::basic::from_utf8(bytes).map_err(|_| {
         let text = format!("Line {number} is neither UTF-8 nor UTF-16. Save the file as UTF-8.");
         Exception::new(SERIALIZATION, text)
     })?;

@@ -55,7 +55,10 @@ impl Sending<'_> {
             has_text |= chunk.first_text.is_some();
             let bytes = chunk.contents.size_in_bytes();
             self.chunk(chunk).await?;
-            bulk.add(bytes, self.producer, self.settings).await;
+            match self.load.is_some_and(Load::has_refusals) {
+                true => bulk.note_refusal(self.producer),
+                false => bulk.add(bytes, self.producer, self.settings).await,
+            }
             // The results and the signals are taken by the same task.
             tokio::task::yield_now().await;
         }

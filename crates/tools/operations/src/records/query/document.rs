@@ -47,7 +47,7 @@ impl Selected<'_> {
 
 impl<'a> Document<'a> {
     pub(super) fn parse(bytes: &'a [u8]) -> Result<Self, Reason> {
-        let text = str::from_utf8(bytes).map_err(|_| Reason::NotJson)?;
+        let text = simdutf8::basic::from_utf8(bytes).map_err(|_| Reason::NotJson)?;
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         let mut nodes = Nodes::for_text(text.len());
         let mut source = Deserializer::from_str(text);

@@ -11,8 +11,8 @@ use super::Reason;
 pub(super) const MAX_VALUES: usize = 500_000;
 /// The deepest nesting. The text of [`Reason::TooDeep`] repeats it.
 pub(super) const MAX_DEPTH: u64 = 100;
-/// The names of an object up to this number of nodes are compared in pairs, which needs no memory.
-const FEW_NODES: usize = 48;
+/// The names of an object with up to this number of members are compared in pairs, which needs no memory.
+const FEW_MEMBERS: usize = 24;
 
 /// A value and all that it contains, in the order of the text.
 #[derive(Default)]
@@ -123,7 +123,7 @@ impl<'a> Place<'a> {
 
     fn repeats_name(self) -> bool {
         let mut names = self.children().map(Self::name);
-        if self.end() - self.index > FEW_NODES {
+        if self.children().nth(FEW_MEMBERS).is_some() {
             let mut seen = BTreeSet::new();
             return !names.all(|name| seen.insert(name));
         }
@@ -145,6 +145,7 @@ struct Reader<'r, 'a> {
 }
 
 impl<'a> Reader<'_, 'a> {
+    #[inline]
     fn push<E: Error>(&mut self, content: Content<'a>) -> Result<(), E> {
         if self.nodes.len() > MAX_VALUES {
             return Err(self.exceed(Reason::TooLarge));

@@ -168,8 +168,11 @@ fn follow(place: Place<'_>, steps: &[Step], each: &mut dyn FnMut(Selected<'_>)) 
                 None => children.for_each(|it| follow(it, steps, each)),
             }
         }
-        Step::Name(_) => {
-            for member in children {
+        Step::Name(name) => {
+            // Most names differ in their first byte, which is cheaper to compare.
+            let may_match =
+                |it: &Place<'_>| name.is_empty() || it.name().bytes().next() == name.bytes().next();
+            for member in children.filter(may_match) {
                 if let Some(rest) = steps_after(member.name(), steps) {
                     follow(member, rest, each);
                 }
