@@ -12,7 +12,7 @@ use ottla_storage::{
     fs::File,
 };
 use ottla_types::{
-    Mono, Now, Offset, Uuid,
+    Mono, Now, Uuid,
     text::{Escaped, counted},
 };
 use parking_lot::Mutex;
@@ -63,7 +63,7 @@ impl Component<'_, ChangedLogs> {
     /// had a record are left out until then. Waits for the disk.
     pub(crate) fn review_files(&self, now: Now, directory: Uuid, out: &mut Vec<Output>) {
         let hosted = self.hosted.map.load_full();
-        let is_inside = |it: &&Arc<Partition>| it.directory() == directory;
+        let is_inside = |it: &&Arc<Partition>| !it.is_unused() && it.directory() == directory;
         let unfinished = self.own.0.lock().cycles.remove(&directory);
         let Cycle { rounds, done } = unfinished.unwrap_or_else(|| {
             let counts = hosted
@@ -88,8 +88,7 @@ impl Component<'_, ChangedLogs> {
         let waiting = state.waiting.clone();
         drop(state);
         for (index, partition) in hosted.iter().enumerate() {
-            let is_due = (index % rounds == done && partition.log().log_end_offset() > Offset(0))
-                || waiting.contains_key(&partition.id());
+            let is_due = index % rounds == done || waiting.contains_key(&partition.id());
             if !(is_due || partition.is_active()) || !is_inside(&partition) {
                 continue;
             }

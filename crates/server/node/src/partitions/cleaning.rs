@@ -98,7 +98,7 @@ impl<'a> Component<'a, Cleaning> {
         }
         let mut state = self.own.state.lock();
         let mut found = Vec::new();
-        for partition in self.hosted.map.load().iter() {
+        for partition in self.hosted.map.load().iter().filter(|it| !it.is_unused()) {
             let config = partition.config();
             let id = id_of(partition);
             if !self.may_clean(&state, partition) {

@@ -178,6 +178,15 @@ impl HostedPartitions {
             .collect()
     }
 
+    /// The partitions of a log directory without the [unused](Partition::is_unused) ones.
+    pub(super) fn used_partitions_in(&self, directory: Uuid) -> Vec<Arc<Partition>> {
+        let hosted = self.map.load();
+        let used = hosted.iter().filter(|it| !it.is_unused());
+        used.filter(|it| it.directory() == directory)
+            .cloned()
+            .collect()
+    }
+
     /// Takes a partition out of service after its log directory has failed.
     pub(super) fn take_out_of_service(
         &self,
@@ -271,7 +280,7 @@ impl HostedPartitions {
             return Vec::new();
         }
         let changed = self
-            .partitions_in(directory)
+            .used_partitions_in(directory)
             .into_iter()
             .filter_map(|partition| {
                 let log = partition.log();

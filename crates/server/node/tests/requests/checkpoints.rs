@@ -107,3 +107,21 @@ fn checkpoint(disk: &MemoryFileSystem, file: &str) -> String {
     let bytes = disk.read(&Path::new("/data").join(file));
     String::from_utf8(bytes.expect("a checkpoint file")).expect("text")
 }
+
+#[test]
+fn a_checkpoint_has_each_change_of_a_partition_that_was_idle() {
+    let disk = MemoryFileSystem::new();
+    let mut node = node_with_deleted_records(&disk);
+    let expect_after_rest = |node: &mut TestNode, file: &str, line: &str| {
+        node.checkpoint().expect("a checkpoint");
+        assert!(checkpoint(&disk, file).contains(line), "{file}: {line}");
+        node.checkpoint().expect("a checkpoint");
+    };
+    expect_after_rest(&mut node, "replication-offset-checkpoint", "t 0 10");
+    let batch = batch(node.now().wall, &["10"], None);
+    assert!(node.produce("t", 0, batch).error_code.is_none());
+    expect_after_rest(&mut node, "replication-offset-checkpoint", "t 0 11");
+    expect_after_rest(&mut node, "recovery-point-offset-checkpoint", "t 0 11");
+    assert!(node.delete_records("t", 9).is_none());
+    expect_after_rest(&mut node, "log-start-offset-checkpoint", "t 0 9");
+}

@@ -21,7 +21,7 @@ impl Component<'_, Cleaning> {
         directory: Uuid,
     ) -> Result<(), StorageError> {
         let mut outcome = Ok(());
-        for partition in self.hosted.partitions_in(directory) {
+        for partition in self.hosted.used_partitions_in(directory) {
             let log = partition.log();
             if log.fault().is_none() {
                 let deleted = log.delete_pending(now).map(drop);

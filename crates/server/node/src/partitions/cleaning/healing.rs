@@ -13,7 +13,8 @@ impl Component<'_, Cleaning> {
         let state = self.own.state.lock();
         let needs_healing = |it: &&Arc<Partition>| {
             // A cleaner checkpoint shows that the topic was compacted earlier.
-            it.log().segment_count() > 1
+            !it.is_unused()
+                && it.log().segment_count() > 1
                 && (it.config().cleanup.compact
                     || self.hosted.directories.first_dirty(it).is_some())
                 && it.log().cleaning().needs_healing(it.high_watermark())

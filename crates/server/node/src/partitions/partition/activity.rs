@@ -26,6 +26,11 @@ impl Partition {
         self.activity.0.load(Ordering::Acquire)
     }
 
+    /// Whether the partition is idle and ends at offset 0, so that only retention has to visit its log.
+    pub(crate) fn is_unused(&self) -> bool {
+        !self.is_active() && self.log_end.load(Ordering::Acquire) == 0
+    }
+
     /// Ends the activity, unless the partition is busy. The caller reads the offsets for a checkpoint afterwards.
     pub(crate) fn rest(&self) {
         // The second check finds work that has begun since the first, and whose note the swap has overwritten.
