@@ -129,7 +129,12 @@ impl FileSystem for OsFileSystem {
         let mut entries = Vec::new();
         for entry in with_room(|| fs::read_dir(path))? {
             let entry = entry?;
-            match fs::metadata(entry.path()) {
+            // The entry's own call does not look up the directory again, and does not follow a link.
+            let metadata = entry.metadata().and_then(|it| match it.is_symlink() {
+                true => fs::metadata(entry.path()),
+                false => Ok(it),
+            });
+            match metadata {
                 Ok(metadata) => entries.push(DirEntry {
                     name: entry.file_name(),
                     metadata: describe(&metadata),
