@@ -31,7 +31,9 @@ WRITE, READ = "write", "read"
 TURN = 2000
 # No batch has a value twice.
 VALUES = 11 * TURN
-WARM_UP_RECORDS, READ_RECORDS = 60 * TURN, 240 * TURN
+# A new node creates its journal after 64 syncs. That happens once, and must not count for the run.
+WARM_UP_RECORDS = 200 * TURN
+READ_RECORDS = 240 * TURN
 # The time between the last write and the first read.
 LAG_S = 2
 SMALL_BYTES = 16384
