@@ -171,12 +171,10 @@ impl Directories {
             unclaimed.list(dir_index, partitions);
             lost.vanished
                 .extend(vanished.into_iter().map(|name| (name, dir_index)));
-            let id = handle
-                .meta_properties()
-                .and_then(|properties| properties.directory_id)
-                .unwrap_or_default();
+            let properties = handle.meta_properties();
+            let id = properties.and_then(|it| it.directory_id);
             all.push(Directory {
-                id,
+                id: id.unwrap_or_default(),
                 journal: Arc::new(Journal::new(Arc::clone(&fs), handle.path(), journal)),
                 counters,
                 fault,
