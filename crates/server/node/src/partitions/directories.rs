@@ -225,7 +225,7 @@ impl Directory {
 /// The partitions whose offsets a checkpoint reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CheckpointScope {
-    /// Those that may have changed. A checkpoint that is running may be about to write the others.
+    /// The partitions that may have changed. A concurrent checkpoint may still have to write the offsets of the rest.
     Active,
     All,
 }

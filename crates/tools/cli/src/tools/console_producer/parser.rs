@@ -36,7 +36,7 @@ pub(super) struct TextParser {
 pub(super) struct Parsed {
     /// The keys, values and headers, as a batch. It needs one allocation for all records.
     pub(super) contents: BatchBuilder,
-    /// The other parts of each record.
+    /// The line number, partition and timestamp of each record.
     pub(super) labels: Vec<Label>,
     /// The last line that has a record or needs none.
     pub(super) last_line: u64,

@@ -40,7 +40,7 @@ enum Content<'a> {
     Object(usize),
 }
 
-/// One value of [`Nodes`].
+/// A JSON value, identified by its position in [`Nodes`].
 #[derive(Clone, Copy)]
 pub(super) struct Place<'a> {
     list: &'a [Node<'a>],
