@@ -59,11 +59,10 @@ struct Waiting {
 }
 
 impl Component<'_, ChangedLogs> {
-    /// Compares the logs of a directory with their files. Those that were written to are compared each time, and those that have never
-    /// had a record are left out until then. Waits for the disk.
+    /// Compares the logs of a directory with their files. Those that were written to are compared each time. Waits for the disk.
     pub(crate) fn review_files(&self, now: Now, directory: Uuid, out: &mut Vec<Output>) {
         let hosted = self.hosted.map.load_full();
-        let is_inside = |it: &&Arc<Partition>| !it.is_unused() && it.directory() == directory;
+        let is_inside = |it: &&Arc<Partition>| it.directory() == directory;
         let unfinished = self.own.0.lock().cycles.remove(&directory);
         let Cycle { rounds, done } = unfinished.unwrap_or_else(|| {
             let counts = hosted

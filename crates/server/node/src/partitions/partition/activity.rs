@@ -26,7 +26,7 @@ impl Partition {
         self.activity.0.load(Ordering::Acquire)
     }
 
-    /// Whether the partition is idle and ends at offset 0, so that only retention has to visit its log.
+    /// Whether the partition is idle and ends at offset 0, so that only retention and the comparison with its files have to visit its log.
     pub(crate) fn is_unused(&self) -> bool {
         !self.is_active() && self.log_end.load(Ordering::Acquire) == 0
     }
