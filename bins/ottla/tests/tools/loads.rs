@@ -92,6 +92,30 @@ fn a_large_load_keeps_its_order_and_its_line_numbers() {
 }
 
 #[test]
+fn an_invalid_record_takes_no_more_than_a_small_batch_with_it() {
+    let cluster = Cluster::start(1);
+    tool(
+        &cluster,
+        "topics create t -p 1 --config cleanup.policy=compact",
+    )
+    .ok();
+    let line = |number| match number {
+        15_000 => "{\"value\":\"no key\"}\n".to_owned(),
+        _ => format!("{{\"key\":\"{number}\",\"value\":\"{number:0100}\"}}\n"),
+    };
+    let ran = produce(
+        &cluster,
+        "t --input json",
+        &String::from_iter((1..=20_000).map(line)),
+    );
+    let count = stored(&cluster).lines().count();
+    assert!(
+        ran.code == Some(1) && (19_700..20_000).contains(&count),
+        "{count}: {ran:?}"
+    );
+}
+
+#[test]
 fn values_that_are_decoded_on_several_threads_keep_their_order() {
     let cluster = Cluster::start(1);
     tool(&cluster, "topics create t -p 1").ok();

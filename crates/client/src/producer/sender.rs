@@ -435,6 +435,17 @@ fn failed(shared: &Shared, drained: Drained, error: &ClientError, correlation: i
             .requeue(&topic, partition, parts, backoff);
         return;
     }
+    // A broker refuses the whole batch of an invalid record. One that has grown must not take more records with it than another.
+    if matches!(
+        error.code(),
+        Some(ErrorCode::INVALID_RECORD | ErrorCode::INVALID_TIMESTAMP)
+    ) && batch.memory > shared.config.batch_size
+        && let Some(parts) = batch.split(&shared.config)
+    {
+        return shared
+            .accumulator
+            .requeue(&topic, partition, parts, Duration::ZERO);
+    }
     // A former leader that is cut off from the controller lets requests time out.
     let suggests_move =
         |code: ErrorCode| code.needs_metadata_refresh() || code == ErrorCode::REQUEST_TIMED_OUT;

@@ -6,6 +6,7 @@
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use jiter::{Jiter, JiterError, JiterErrorType, JsonErrorType, Peek};
 use ottla_operations::records::{Content, Headers};
+use serde::de::IgnoredAny;
 
 use super::quote::shortened;
 
@@ -159,12 +160,27 @@ fn object<'a, const N: usize>(
     if !text.trim_start().starts_with('{') {
         return Err(Mistake::NoObject);
     }
-    let mut parser = Jiter::with_tape(text, Vec::with_capacity(text.len()));
+    let mut rest = text;
+    members(&mut rest, names, ignored).map_err(|mut mistake| {
+        if let Mistake::Syntax(error) = &mut mistake {
+            error.index += text.len() - rest.len();
+        }
+        mistake
+    })
+}
+
+/// Reads the object in `rest`. If the parser has to begin again within it, `rest` moves to that place.
+fn members<'a, const N: usize>(
+    rest: &mut &'a str,
+    names: [&str; N],
+    ignored: &[&str],
+) -> Result<[Option<Member<'a>>; N], Mistake> {
+    let mut parser = Jiter::with_tape(*rest, Vec::with_capacity(rest.len()));
     let mut found: [Option<Member<'a>>; N] = [const { None }; N];
     let mut next = parser.next_object()?;
     while let Some(name) = next {
         if let Some(index) = names.iter().position(|it| *it == name) {
-            let member = Member::read(&mut parser, text)?;
+            let member = Member::read(&mut parser, rest)?;
             if found[index]
                 .as_ref()
                 .is_some_and(|earlier| earlier.text != member.text)
@@ -173,11 +189,23 @@ fn object<'a, const N: usize>(
             }
             found[index] = Some(member);
         } else if ignored.contains(&name) {
-            parser.next_skip()?;
+            parser.peek()?;
+            let start = parser.current_index();
+            if let Err(error) = parser.next_skip() {
+                // A decoded record may have what only serde_json passes over, such as half of a surrogate pair.
+                let mut values =
+                    serde_json::Deserializer::from_str(&rest[start..]).into_iter::<IgnoredAny>();
+                match values.next() {
+                    Some(Ok(_)) => *rest = &rest[start + values.byte_offset()..],
+                    Some(Err(cut)) if cut.is_eof() => *rest = "",
+                    _ => return Err(error.into()),
+                }
+                parser = Jiter::new(*rest);
+            }
         } else {
             let name = shortened(name);
             let reason = match name.as_str() {
-                INCOMPLETE => shortened(Member::read(&mut parser, text)?.text),
+                INCOMPLETE => shortened(Member::read(&mut parser, rest)?.text),
                 _ => String::new(),
             };
             return Err(Mistake::Unknown(name, reason));
@@ -248,6 +276,19 @@ mod tests {
             Content::new(Some(vec![0xff]), Some("a\"😀".into()), headers)
         );
         assert_eq!((record.partition, record.timestamp), (Some(2), Some(-1)));
+    }
+
+    #[test]
+    fn a_decoded_value_may_have_any_json() {
+        let deep = "[".repeat(300) + &"]".repeat(300);
+        for decoded in [r#"{"text":"cut \ud83d"}"#, &deep, &"1".repeat(5000)] {
+            let line =
+                format!(r#"{{"decodedKey":{decoded},"value":"v","decodedValue":{decoded}}}"#);
+            assert_eq!(parse(&line).expect("valid").content.value, Some("v".into()));
+            assert!(
+                !is_hopeless(&line[..line.len() - 3]) && parse(&line[..line.len() - 3]).is_err()
+            );
+        }
     }
 
     #[test]

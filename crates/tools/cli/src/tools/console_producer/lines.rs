@@ -12,6 +12,8 @@ use super::parser::{Parsed, Parser};
 use crate::{io::Sink, java::exception::Exception};
 
 const BUFFER: usize = 256 << 10;
+/// Most lines in a chunk. With the headers of the options and the defaults of a schema, a short line can become a large record.
+const CHUNK_LINES: usize = 4096;
 /// Most chunks that are read ahead.
 const AHEAD: usize = 4;
 /// Most bytes without a line feed.
@@ -91,18 +93,17 @@ fn read(
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
             Err(error) => break Err(error),
         };
-        let read = buffer.get(..count).unwrap_or_default();
-        let Some(end) = memchr::memrchr(b'\n', read) else {
-            pending.extend_from_slice(read);
-            continue;
-        };
-        let (lines, tail) = read.split_at(end + 1);
-        pending.extend_from_slice(lines);
-        let chunk = std::mem::replace(&mut pending, tail.to_vec());
-        next_check = FIRST_CHECK;
-        if !deliver(Ok(chunk)) {
-            return;
+        let mut read = buffer.get(..count).unwrap_or_default();
+        while let Some(end) = memchr::memchr_iter(b'\n', read).take(CHUNK_LINES).last() {
+            let (lines, tail) = read.split_at(end + 1);
+            pending.extend_from_slice(lines);
+            read = tail;
+            next_check = FIRST_CHECK;
+            if !deliver(Ok(std::mem::take(&mut pending))) {
+                return;
+            }
         }
+        pending.extend_from_slice(read);
     };
     deliver(last);
 }
@@ -150,6 +151,15 @@ mod tests {
     fn an_endless_array_is_not_read_to_its_end() {
         let chunks = chunks(io::repeat(b'['), super::super::json::is_hopeless);
         assert!(chunks[0].len() < 2 * FIRST_CHECK);
+    }
+
+    #[test]
+    fn a_chunk_has_a_limited_number_of_lines() {
+        let input = io::repeat(b'\n').take(10_000);
+        assert_eq!(
+            Vec::from_iter(chunks(input, |_| false).iter().map(Vec::len)),
+            [4096, 4096, 1808]
+        );
     }
 
     #[test]

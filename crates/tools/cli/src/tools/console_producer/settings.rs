@@ -136,6 +136,12 @@ fn typed_properties(parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> 
     Ok(resolve(given::read(Owner::Client, file, &arguments, err)?)?)
 }
 
+const REQUEST_TIMEOUT: &str = "request.timeout.ms";
+/// The timeout of Apache Kafka's tool. A slow link cannot carry the batches of a large load within it.
+const MIN_REQUEST_MS: u64 = 1500;
+/// The default of all other clients.
+const MAX_REQUEST_MS: u64 = 30_000;
+
 fn with_options(typed: &Properties, parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> {
     let mut properties = typed.clone();
     let (key, option) = ("compression.type", "compression-codec");
@@ -148,6 +154,18 @@ fn with_options(typed: &Properties, parsed: &Parsed, err: &Sink) -> Result<Prope
     }
     if properties.get("client.id").is_none() {
         properties.set("client.id", "console-producer");
+    }
+    if err.is_ottla()
+        && !parsed.has("request-timeout-ms")
+        && properties.get(REQUEST_TIMEOUT).is_none()
+    {
+        let delivery = properties
+            .get("delivery.timeout.ms")
+            .and_then(|it| it.trim().parse::<u64>().ok());
+        let millis = delivery
+            .map_or(u64::MAX, |it| it / 4)
+            .clamp(MIN_REQUEST_MS, MAX_REQUEST_MS);
+        properties.set(REQUEST_TIMEOUT, millis.to_string());
     }
     for (option, key, is_number) in OPTIONS {
         // Apache Kafka's three retries are over long before a broker has restarted.
