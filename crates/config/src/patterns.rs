@@ -1,11 +1,26 @@
 //! Lists of Java regular expressions that select topics, groups and topic settings.
 //!
 //! The `regex` crate has no look-around. The forms that filters commonly use are evaluated as separate expressions:
-//! look-ahead at the start of an alternative, look-behind at its end, and `((?!X).)*`.
+//! look-ahead at the start of an alternative or after fixed text, look-behind at its end, and `((?!X).)*`.
 
 use std::sync::Arc;
 
-use regex::Regex;
+use regex::{Regex, RegexBuilder};
+
+/// The compiled size of a list in a setting.
+const LIST_BYTES: usize = 64 << 20;
+
+/// The reason why an expression cannot be used.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum PatternError {
+    /// The expression is malformed or too large.
+    #[error("{0}")]
+    Invalid(String),
+    /// The expression has a construct that is not supported.
+    #[error("{0}")]
+    Unsupported(&'static str),
+}
 
 /// Names that match `include` and do not match `exclude`.
 #[derive(Clone, Debug, Default)]
@@ -45,15 +60,37 @@ impl Patterns {
             return Ok(Self::default());
         }
         // As in MirrorMaker 2, a comma is a `|` wherever it stands.
-        let tokens = tokens(&items.join("|"))?;
+        let joined =
+            Self::single(&items.join("|"), LIST_BYTES).map_err(|error| error.to_string())?;
+        Ok(Self {
+            items: items.into(),
+            ..joined
+        })
+    }
+
+    /// Compiles one expression, in which commas have their usual meaning, to at most `max_bytes`.
+    ///
+    /// # Errors
+    /// The reason why it cannot be used.
+    pub fn single(expression: &str, max_bytes: usize) -> Result<Self, PatternError> {
+        let tokens = tokens(expression)?;
         let alternatives = if tokens.iter().any(|it| look_around(it).is_some()) {
             split_alternatives(&tokens)?
         } else {
-            vec![vec![(compile("^", &tokens, "$")?, true)]]
+            vec![vec![(source("^", &tokens, "$")?, true)]]
         };
+        let share = max_bytes / alternatives.iter().flatten().count();
+        let compile = |(source, expected): &Condition| {
+            let mut builder = RegexBuilder::new(source);
+            let regex = builder.size_limit(share).dfa_size_limit(share).build();
+            Ok((regex.map_err(reason)?, *expected))
+        };
+        let alternatives = alternatives
+            .iter()
+            .map(|it| it.iter().map(compile).collect());
         Ok(Self {
-            items: items.into(),
-            alternatives: alternatives.into(),
+            items: [expression.to_owned()].into(),
+            alternatives: alternatives.collect::<Result<_, PatternError>>()?,
         })
     }
 
@@ -75,7 +112,7 @@ fn look_around(token: &str) -> Option<(bool, bool)> {
 
 /// Splits a Java expression into tokens in the syntax of the `regex` crate. Only a token that opens a group starts with
 /// `(`.
-fn tokens(pattern: &str) -> Result<Vec<String>, String> {
+fn tokens(pattern: &str) -> Result<Vec<String>, PatternError> {
     let mut tokens: Vec<String> = Vec::new();
     let (mut rest, mut class_depth) = (pattern, 0_usize);
     while let Some(first) = rest.chars().next() {
@@ -84,7 +121,9 @@ fn tokens(pattern: &str) -> Result<Vec<String>, String> {
         let (token, len) = match first {
             '\\' => escape(rest),
             '[' if class_depth > 0 && rest.starts_with("[:") => {
-                return Err("Java has no classes like [:alpha:]; write \\p{Alpha}".to_owned());
+                return Err(PatternError::Unsupported(
+                    "Java has no classes like [:alpha:]; write \\p{Alpha}",
+                ));
             }
             '[' => {
                 class_depth += 1;
@@ -100,7 +139,9 @@ fn tokens(pattern: &str) -> Result<Vec<String>, String> {
                 (format!("\\{first}"), 1)
             }
             '+' if class_depth == 0 && follows(&["*", "+", "?", "}"]) => {
-                return Err("possessive quantifiers are not supported".to_owned());
+                return Err(PatternError::Unsupported(
+                    "possessive quantifiers are not supported",
+                ));
             }
             _ => {
                 let len = opening.map_or_else(|| first.len_utf8(), |it| it.len());
@@ -151,22 +192,27 @@ fn escape(text: &str) -> (String, usize) {
     }
 }
 
-fn compile(before: &str, tokens: &[String], after: &str) -> Result<Regex, String> {
+/// An expression in the syntax of the `regex` crate, and the result that it must have.
+type Condition = (String, bool);
+
+fn source(before: &str, tokens: &[String], after: &str) -> Result<String, PatternError> {
     if tokens.iter().any(|it| look_around(it).is_some()) {
-        return Err(
-            "look-ahead is supported only at the start of an expression, and look-behind only at its end"
-                .to_owned(),
-        );
+        return Err(PatternError::Unsupported(
+            "look-ahead is supported only at the start of an expression or after fixed text, and look-behind only at its end",
+        ));
     }
     let pattern = tokens.concat();
-    // Compiled alone first, because `a)(b` would be valid inside the group.
-    Regex::new(&pattern)
-        .and_then(|_| Regex::new(&format!("{before}(?:{pattern}){after}")))
-        .map_err(|error| {
-            let text = error.to_string();
-            let reason = text.lines().last().unwrap_or_default();
-            reason.trim_start_matches("error: ").to_owned()
-        })
+    // Checked alone, because `a)(b` would be valid inside the group.
+    match RegexBuilder::new(&pattern).size_limit(0).build() {
+        Err(error @ regex::Error::Syntax(_)) => Err(reason(error)),
+        _ => Ok(format!("{before}(?:{pattern}){after}")),
+    }
+}
+
+fn reason(error: regex::Error) -> PatternError {
+    let text = error.to_string();
+    let reason = text.lines().last().unwrap_or_default();
+    PatternError::Invalid(reason.trim_start_matches("error: ").to_owned())
 }
 
 /// The indexes of the tokens that are outside all groups. The parentheses of the outermost groups count as outside.
@@ -183,11 +229,13 @@ fn outermost(tokens: &[String]) -> Vec<usize> {
     (0..tokens.len()).filter(is_outside).collect()
 }
 
-fn split_alternatives(tokens: &[String]) -> Result<Vec<Vec<(Regex, bool)>>, String> {
+fn split_alternatives(tokens: &[String]) -> Result<Vec<Vec<Condition>>, PatternError> {
     let sets_flags =
         |it: &[String]| it[0] == "(" && it[1] == "?" && !matches!(&*it[2], ":" | "<" | ">");
     if tokens.windows(3).any(sets_flags) {
-        return Err("flags cannot be combined with look-ahead or look-behind".to_owned());
+        return Err(PatternError::Unsupported(
+            "flags cannot be combined with look-ahead or look-behind",
+        ));
     }
     let bars = outermost(tokens)
         .into_iter()
@@ -198,7 +246,7 @@ fn split_alternatives(tokens: &[String]) -> Result<Vec<Vec<(Regex, bool)>>, Stri
 }
 
 /// The conditions that are equivalent to one alternative.
-fn conditions(mut tokens: &[String]) -> Result<Vec<(Regex, bool)>, String> {
+fn conditions(mut tokens: &[String]) -> Result<Vec<Condition>, PatternError> {
     if tokens.first().is_some_and(|it| it == "^") {
         tokens = &tokens[1..];
     }
@@ -206,23 +254,33 @@ fn conditions(mut tokens: &[String]) -> Result<Vec<(Regex, bool)>, String> {
         tokens = &tokens[..tokens.len() - 1];
     }
     if let Some(forbidden) = forbidden_everywhere(tokens) {
-        return Ok(vec![(compile("", forbidden, "")?, false)]);
+        return Ok(vec![(source("", forbidden, "")?, false)]);
     }
     let mut conditions = Vec::new();
+    let (fixed, mut tokens) = tokens.split_at(fixed_start(tokens));
+    let start = source("^", fixed, "")?;
     while let [0, close, ..] = outermost(tokens)[..]
         && let Some((true, expected)) = look_around(&tokens[0])
     {
-        conditions.push((compile("^", &tokens[1..close], "")?, expected));
+        conditions.push((source(&start, &tokens[1..close], "")?, expected));
         tokens = &tokens[close + 1..];
     }
     while let [.., open, close] = outermost(tokens)[..]
         && let Some((false, expected)) = look_around(&tokens[open])
     {
-        conditions.push((compile("", &tokens[open + 1..close], "$")?, expected));
+        conditions.push((source("", &tokens[open + 1..close], "$")?, expected));
         tokens = &tokens[..open];
     }
-    conditions.push((compile("^", tokens, "$")?, true));
+    conditions.push((source(&start, tokens, "$")?, true));
     Ok(conditions)
+}
+
+/// The number of tokens before the first group, if that is a look-ahead and they match a fixed number of characters. Otherwise 0.
+fn fixed_start(tokens: &[String]) -> usize {
+    let varies = |it: &String| it.starts_with('(') || matches!(&**it, "*" | "+" | "?" | "{");
+    let end = tokens.iter().position(varies);
+    end.filter(|it| matches!(look_around(&tokens[*it]), Some((true, _))))
+        .unwrap_or(0)
 }
 
 /// The `X` of `((?!X).)*`, which matches names that do not contain `X`.

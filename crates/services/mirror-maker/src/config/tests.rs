@@ -421,6 +421,8 @@ fn patterns_match_as_in_java() {
         ("^(?!internal|_).*, _keep", "orders _keep", "internal-1 _x"),
         ("(?=.*a)(?!.*b$).+", "a ba", "ab c"),
         (r".*(?<!\.dlq)$", "orders dlq", "orders.dlq"),
+        (r"app\.(?!dlq).*", "app.a app.x.dlq", "app.dlq1 other"),
+        (r"app\.[\w-.]+", "app.a-b.c", "app.a+b"),
         ("^((?!tmp).)*$", "orders", "a-tmp-b"),
     ] {
         let patterns = Patterns::parse(list).unwrap();
@@ -434,7 +436,7 @@ fn patterns_match_as_in_java() {
         );
     }
     for list in [
-        "a(?!b)c",
+        "a*(?!b)c",
         "a*+b",
         r"(a)\1",
         "a)(b",
