@@ -23,6 +23,7 @@ use tokio::{
     time::{Instant, sleep, timeout_at},
 };
 
+use crate::TopicMetadata;
 use crate::{
     Awaited, ClientConfig, ClientError, ClusterMetadata, Connection, Connector, Reply, TimedOut,
     clock,
@@ -470,7 +471,7 @@ fn socket_address(host: &str, port: u16, addresses: &[SocketAddr]) -> String {
 }
 
 fn metadata_request(topics: Topics<'_>, auto_create: bool, version: i16) -> MetadataRequest<'_> {
-    MetadataRequest {
+    let mut request = MetadataRequest {
         topics: match topics {
             // At version 0 an empty list means all topics.
             Topics::All if version == 0 => Some(Vec::new()),
@@ -479,7 +480,9 @@ fn metadata_request(topics: Topics<'_>, auto_create: bool, version: i16) -> Meta
         },
         allow_auto_topic_creation: auto_create || version < 4,
         ..MetadataRequest::default()
-    }
+    };
+    TopicMetadata::ask_for_partitioner(&mut request, version);
+    request
 }
 
 fn named(name: &str) -> MetadataRequestTopic<'_> {

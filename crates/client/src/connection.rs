@@ -4,6 +4,7 @@
 pub(crate) mod dial;
 pub(crate) mod failure;
 mod login;
+mod memory;
 mod tasks;
 mod throttle;
 mod transport;
@@ -34,6 +35,7 @@ use tokio::{
     time::{timeout, timeout_at},
 };
 
+pub use self::memory::ResponseMemory;
 pub(crate) use self::transport::SPEAKS_HTTP;
 use self::{
     login::Login,
@@ -86,12 +88,15 @@ impl Reply {
     }
 }
 
-/// The protections of a client's connections, and the lookup of their addresses.
+/// The protections of a client's connections, and their other options that are no part of a [`ClientConfig`].
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Security {
     pub(crate) tls: Option<Arc<transport::Context>>,
     pub(crate) sasl: Option<sasl::Client>,
     pub(crate) resolver: Option<dial::Resolver>,
+    pub(crate) memory: Option<ResponseMemory>,
+    /// The name of the library in ApiVersions requests, unless it is `ottla`.
+    pub(crate) library: Option<&'static str>,
 }
 
 /// The step at which an attempt to connect has failed.
@@ -194,7 +199,11 @@ impl Connection {
         let (outgoing, queue) = mpsc::unbounded_channel();
         let shared = Arc::new(Shared::default());
         let writer = tokio::spawn(write_requests(write, queue, Arc::clone(&shared)));
-        let reader = tokio::spawn(read_answers(read, Arc::clone(&shared)));
+        let reader = tokio::spawn(read_answers(
+            read,
+            Arc::clone(&shared),
+            security.memory.clone(),
+        ));
         let mut connection = Self {
             outgoing,
             shared,
@@ -207,7 +216,9 @@ impl Connection {
             certificates,
             salt: Arc::default(),
         };
-        connection.versions = connection.ask_versions().await?;
+        connection.versions = connection
+            .ask_versions(security.library.unwrap_or("ottla"))
+            .await?;
         if let Some(client) = &security.sasl {
             connection
                 .log_in(client, host)
@@ -436,9 +447,12 @@ impl Connection {
 
     /// Asks which versions the broker supports. A broker that does not support the newest version
     /// of this request responds at version 0; it is asked again at that version.
-    async fn ask_versions(&self) -> Result<BTreeMap<i16, ApiVersionRange>, ClientError> {
+    async fn ask_versions(
+        &self,
+        library: &str,
+    ) -> Result<BTreeMap<i16, ApiVersionRange>, ClientError> {
         let request = ApiVersionsRequest {
-            client_software_name: "ottla".into(),
+            client_software_name: library.into(),
             client_software_version: env!("CARGO_PKG_VERSION").into(),
             ..ApiVersionsRequest::default()
         };

@@ -8,7 +8,7 @@ use std::{io, net::SocketAddr, sync::Arc};
 use ottla_security::sasl::{self, Mechanism};
 
 use crate::{
-    ClientConfig, ClientError, Connection, ConnectionFailure,
+    ClientConfig, ClientError, Connection, ConnectionFailure, ResponseMemory,
     connection::{Security, dial::Resolver},
 };
 
@@ -99,6 +99,21 @@ impl Connector {
         resolve: impl Fn(&str, u16) -> io::Result<Vec<SocketAddr>> + Send + Sync + 'static,
     ) -> Self {
         self.security.resolver = Some(Resolver(Arc::new(resolve)));
+        self
+    }
+
+    /// Counts the responses of all connections towards `memory`.
+    #[must_use]
+    pub fn with_response_memory(mut self, memory: ResponseMemory) -> Self {
+        self.security.memory = Some(memory);
+        self
+    }
+
+    /// Sets the name of the library that brokers are told.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_library(mut self, name: &'static str) -> Self {
+        self.security.library = Some(name);
         self
     }
 

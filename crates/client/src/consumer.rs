@@ -235,6 +235,22 @@ impl Consumer {
         }
     }
 
+    /// Like [`seek`](Self::seek), for an offset in the topic with the id `topic_id`. If that has been replaced, the consumer notices it.
+    #[doc(hidden)]
+    pub fn seek_in(&mut self, partition: &TopicPartition, offset: i64, topic_id: Option<Uuid>) {
+        if let Some(position) = self.positions.get_mut(partition) {
+            *position = Position::At(Place {
+                topic_id,
+                ..Place::new(offset, None)
+            });
+        }
+    }
+
+    /// Frees the memory of the records that were fetched ahead. The next poll fetches them again.
+    pub fn discard_prefetched(&mut self) {
+        self.fetcher.discard();
+    }
+
     /// Continues reading `partition` at the offset that `spec` stands for. Has no effect on
     /// partitions that the consumer does not read.
     pub fn seek_to(&mut self, partition: &TopicPartition, spec: OffsetSpec) {

@@ -199,7 +199,9 @@ pub use admin::{
 };
 pub use cluster::Cluster;
 pub use config::{ClientConfig, Notice, Notices, host_and_port};
-pub use connection::{ApiVersionRange, Connection, Reply, failure::ConnectionFailure};
+pub use connection::{
+    ApiVersionRange, Connection, Reply, ResponseMemory, failure::ConnectionFailure,
+};
 pub use connector::Connector;
 pub use consumer::{
     Assignor, AutoOffsetReset, CommitResults, ConsumedRecord, Consumer, ConsumerConfig,

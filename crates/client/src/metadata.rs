@@ -2,10 +2,12 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use ottla_protocol::messages::{DescribeClusterResponse, MetadataResponse, metadata_response};
-use ottla_types::{ErrorCode, Uuid};
+use ottla_protocol::messages::{
+    DescribeClusterResponse, MetadataRequest, MetadataResponse, metadata_response,
+};
+use ottla_types::{ErrorCode, Uuid, extensions::tags, repartition::Partitioner};
 
-use crate::BrokerNode;
+use crate::{BrokerNode, producer::home_of_key};
 
 /// The brokers of a cluster, and the topics that a metadata request asked about.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -31,6 +33,27 @@ pub struct TopicMetadata {
     pub is_internal: bool,
     /// The partitions, ordered by index.
     pub partitions: Vec<PartitionMetadata>,
+    /// The topic's setting `ottla.partitioner`, which a repartition records. Only a request that names the topic returns it.
+    pub partitioner: Option<Partitioner>,
+}
+
+impl TopicMetadata {
+    /// The partition for records with `key`: by the topic's partitioner if it has one, and otherwise as in Apache's clients.
+    /// `None` if the key may go to any partition.
+    #[must_use]
+    pub fn partition_for_key(&self, key: &[u8]) -> Option<usize> {
+        home_of_key(self.partitioner, key, self.partitions.len())
+    }
+
+    /// Makes a `request` that names topics ask for their [`partitioner`](Self::partitioner).
+    #[doc(hidden)]
+    pub fn ask_for_partitioner(request: &mut MetadataRequest<'_>, version: i16) {
+        /// The first version with tagged fields.
+        const FLEXIBLE: i16 = 9;
+        if version >= FLEXIBLE && request.topics.as_ref().is_some_and(|it| !it.is_empty()) {
+            request.unknown_tags.push(tags::PARTITIONER, &[]);
+        }
+    }
 }
 
 /// A partition in a metadata response. Replicas are given by the node ids of their brokers.
@@ -124,5 +147,7 @@ fn topic_of(topic: &metadata_response::MetadataResponseTopic<'_>) -> TopicMetada
         id: topic.topic_id,
         is_internal: topic.is_internal,
         partitions,
+        partitioner: (topic.unknown_tags.get(tags::PARTITIONER))
+            .and_then(|name| Partitioner::named(str::from_utf8(name).ok()?)),
     }
 }

@@ -23,6 +23,7 @@ use tokio::{
 use accumulator::{Accumulator, Append};
 pub use delivery::{Delivery, RecordMetadata, run::DeliveryRun};
 use leaders::Leaders;
+pub(crate) use partitioner::home_of_key;
 pub use partitioner::partition_for_key;
 pub use transaction::TransactionConfig;
 use transaction::Transactions;
@@ -171,8 +172,8 @@ impl fmt::Debug for ProducerConfig {
 pub struct ProduceRecord<'a> {
     /// Name of the topic.
     pub topic: &'a str,
-    /// Index of the partition. `None` means: the one that [`partition_for_key`] chooses, or for a
-    /// record without a key a random one, which changes from batch to batch.
+    /// Index of the partition. `None` means: the one that [`TopicMetadata::partition_for_key`](crate::TopicMetadata::partition_for_key)
+    /// chooses, or for a record without a key a random one, which changes from batch to batch.
     pub partition: Option<i32>,
     /// Timestamp in ms since the Unix epoch; `None` for the current time.
     pub timestamp: Option<i64>,
@@ -330,6 +331,13 @@ impl Producer {
     /// the `max.message.bytes` of the topics, or the batches have to be split and sent again.
     pub fn let_batches_grow(&self, max_bytes: usize) {
         self.shared.accumulator.let_batches_grow(max_bytes);
+    }
+
+    /// Keeps a topic whose records cannot be written from filling the buffer, and so from blocking the other topics.
+    ///
+    /// A topic then takes more memory only while it has less than is free: half of `buffer.memory` if it is the only one.
+    pub fn share_buffer(&self) {
+        self.shared.accumulator.share_buffer();
     }
 
     /// Sends all batches at once, and waits until their records are written or have failed. It does not wait for

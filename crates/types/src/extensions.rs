@@ -149,6 +149,7 @@ extensions! {
         SKIPS: u32 = 0x4f70,
             "ListOffsets: the recent fetches of deleted records. OffsetFetch: the largest recent step of a committed offset. Needs the usual rights of these requests.";
         HIDDEN_PRODUCERS: u32 = 0x4f71, "ListTransactions by producer ids: whether ACLs hide the transactional id of one of them.";
+        PARTITIONER: u32 = 0x4f72, "Metadata: the `ottla.partitioner` of each topic that has one. Needs Describe on the topic.";
     }
 
     "Client ids":
@@ -189,6 +190,7 @@ extensions! {
         PROBE_TRANSACTION: &str = "__ottla_health_probe", "The transactional id with which tools test whether they may describe all transactions.";
         PROBE_GROUP: &str = "ottla-probe-", "The prefix of the group ids with which an embedded cluster waits for its coordinators. No such group is created.";
         RESERVED_ID_SUBJECT: &str = "ottla-reserved-id", "The subject that holds a schema id briefly during an import, so that new ids follow it.";
+        EVENT_STREAM: &str = "ottla-event-stream", "The library name of the REST proxy's event streams. They follow a repartition, so it does not wait for them.";
         REMOTE_TOPIC_HEADER: &str = "ottla.remote.topic.id", "The record header with the id of the topic that a mirror's translated offset refers to.";
     }
 

@@ -12,9 +12,14 @@ pub fn string_hash(text: &str) -> i32 {
 ///
 /// The keys must be distinct. Java may turn a bucket with more than eight keys into a tree, which is not imitated.
 pub fn sort_like_hash_map<T>(items: &mut [T], key: impl Fn(&T) -> &str) {
+    sort_by_hash_code(items, |item| string_hash(key(item)));
+}
+
+/// Like [`sort_like_hash_map`], for keys with any `hashCode`.
+pub fn sort_by_hash_code<T>(items: &mut [T], hash_code: impl Fn(&T) -> i32) {
     let buckets = bucket_count(items.len());
     // The sort is stable, so keys in one bucket keep their insertion order.
-    items.sort_by_cached_key(|item| bucket_index(string_hash(key(item)), buckets));
+    items.sort_by_cached_key(|item| bucket_index(hash_code(item), buckets));
 }
 
 /// The bucket of a key with this `hashCode`, in a `HashMap` with `buckets` buckets, a power of two.

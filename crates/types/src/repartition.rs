@@ -10,6 +10,11 @@ pub const COPY: &str = "copy_";
 /// The word after [`WORK_TOPICS`] in the name of the topic that lists the ranges in the copy.
 pub const JOURNAL: &str = "journal_";
 
+/// A part of the message with which a leader refuses records during the swap. Other refusals have the same error code.
+pub const SEALED: &str = "is sealed while its number of partitions changes";
+/// The start of the message with which a leader refuses a key in the wrong partition. Other refusals have the same error code.
+pub const MISPLACED: &str = "The key belongs in partition";
+
 /// Whether `topic` has the name of a repartition's copy.
 #[must_use]
 pub fn is_copy(topic: &str) -> bool {

@@ -129,6 +129,7 @@ mod tests {
             id: Uuid::from_entropy([id; 16]).unwrap(),
             is_internal: false,
             partitions: (0..).zip(leaders).map(partition).collect(),
+            partitioner: None,
         };
         let mut response = ClusterMetadata::default();
         response.topics.insert("t".into(), topic);

@@ -21,6 +21,7 @@ use tokio::{
 };
 
 use super::{
+    ResponseMemory,
     login::{Channel, Login},
     transport::{self, ReadHalf, WriteHalf},
 };
@@ -28,6 +29,8 @@ use crate::ClientError;
 
 /// Small requests are combined into writes of up to this size, in bytes.
 const GATHER: usize = 64 << 10;
+/// The buffer for small responses. Larger ones bypass it.
+const READ_BUFFER: usize = 16 << 10;
 
 /// An entry in the queue of the writing task.
 pub(super) enum Outgoing {
@@ -185,7 +188,7 @@ pub(super) async fn write_requests(
     let mut writer = Writer {
         stream,
         shared,
-        gathered: BytesMut::with_capacity(GATHER),
+        gathered: BytesMut::new(),
         unanswered: Vec::new(),
     };
     let mut login = None;
@@ -329,8 +332,12 @@ fn in_memory(chunk: &Chunk) -> io::Result<Cow<'_, [u8]>> {
 }
 
 /// Reads responses and passes them on, until the connection ends.
-pub(super) async fn read_answers(stream: ReadHalf, shared: Arc<Shared>) {
-    let mut stream = BufReader::with_capacity(GATHER, stream);
+pub(super) async fn read_answers(
+    stream: ReadHalf,
+    shared: Arc<Shared>,
+    memory: Option<ResponseMemory>,
+) {
+    let mut stream = BufReader::with_capacity(READ_BUFFER, stream);
     // With TLS 1.3, the refusal of the client's certificate arrives in place of the first response.
     let refusal = match stream.fill_buf().await {
         Ok(first) => transport::other_protocol(first),
@@ -339,16 +346,24 @@ pub(super) async fn read_answers(stream: ReadHalf, shared: Arc<Shared>) {
     if let Some(error) = refusal {
         return shared.fail(error);
     }
-    while let Some(frame) = read_frame(&mut stream).await
+    while let Some(frame) = read_frame(&mut stream, memory.as_ref()).await
         && shared.deliver(frame)
     {}
     shared.end();
 }
 
 /// Reads a response of any length that the protocol allows, as Apache's clients do.
-async fn read_frame(stream: &mut BufReader<ReadHalf>) -> Option<Bytes> {
+async fn read_frame(
+    stream: &mut BufReader<ReadHalf>,
+    memory: Option<&ResponseMemory>,
+) -> Option<Bytes> {
     let length = usize::try_from(stream.read_i32().await.ok()?).ok()?;
-    let mut frame = BytesMut::with_capacity(length.min(1 << 20));
+    let room = match memory {
+        Some(memory) => memory.room(length).await,
+        None => None,
+    };
+    let mut frame =
+        BytesMut::with_capacity(length.min(memory.map_or(1 << 20, ResponseMemory::limit)));
     let limit: u64 = length.saturate();
     let mut body = stream.take(limit);
     while frame.len() < length {
@@ -356,5 +371,8 @@ async fn read_frame(stream: &mut BufReader<ReadHalf>) -> Option<Bytes> {
             return None;
         }
     }
-    Some(frame.freeze())
+    Some(match room {
+        Some(room) => room.fill(frame),
+        None => frame.freeze(),
+    })
 }

@@ -172,6 +172,12 @@ impl Fetcher {
         std::mem::take(&mut self.stale)
     }
 
+    /// Drops the requests in flight, and the responses that no poll has taken.
+    pub(super) fn discard(&mut self) {
+        self.in_flight = JoinSet::new();
+        self.busy.clear();
+    }
+
     /// `place`, or the first record of the last poll that the application could not decode.
     pub(super) fn rewound(&self, partition: &TopicPartition, place: Place) -> Place {
         let reading = self.readings.get(partition);

@@ -87,6 +87,8 @@ pub(super) struct Accumulator {
 struct State {
     topics: BTreeMap<Arc<str>, Topic>,
     memory: usize,
+    /// Whether a topic may use only as much memory as is free.
+    shares_buffer: bool,
     /// The size up to which a batch takes records.
     max_batch_bytes: usize,
     closed: bool,
@@ -109,6 +111,7 @@ impl Accumulator {
             state: Mutex::new(State {
                 topics: BTreeMap::new(),
                 memory: 0,
+                shares_buffer: false,
                 max_batch_bytes: config.batch_size,
                 closed: false,
                 identity: None,
@@ -149,7 +152,8 @@ impl Accumulator {
         if !usize::try_from(partition.unwrap_or(0)).is_ok_and(|index| index < known.count) {
             return Ok(Append::TopicUnknown);
         }
-        if state.memory.saturating_add(size) > self.config.buffer_memory && state.memory > 0 {
+        let free = self.config.buffer_memory.saturating_sub(state.memory);
+        if (size > free && state.memory > 0) || (state.shares_buffer && known.memory > free) {
             return Ok(Append::Full);
         }
         let index = known.choose(partition, draft.key, &self.config);
@@ -167,8 +171,13 @@ impl Accumulator {
         known
             .sticky
             .add(if partition.is_none() { added } else { 0 });
+        known.memory = known.memory.saturating_add(added);
         state.memory = state.memory.saturating_add(added);
         Ok(Append::Done { delivery, ready })
+    }
+
+    pub(super) fn share_buffer(&self) {
+        self.lock().shares_buffer = true;
     }
 
     pub(super) fn let_batches_grow(&self, max_bytes: usize) {
@@ -400,6 +409,9 @@ impl Accumulator {
     pub(super) fn release(&self, topic: &str, partition: i32, batch: &PendingBatch, failed: bool) {
         let mut state = self.lock();
         state.memory = state.memory.saturating_sub(batch.memory);
+        if let Some(topic) = state.topics.get_mut(topic) {
+            topic.memory = topic.memory.saturating_sub(batch.memory);
+        }
         if let Some(partition) = state.partition_mut(topic, partition) {
             partition.land(batch);
             partition.has_gap |= failed && batch.sequence.is_some();

@@ -1,7 +1,7 @@
 //! The choice of a partition for each record.
 
-use ottla_protocol::hash::murmur2;
-use ottla_types::Saturate;
+use ottla_protocol::{broker::hash::key_hash, hash::murmur2};
+use ottla_types::{Saturate, repartition::Partitioner};
 
 use crate::clock;
 
@@ -11,6 +11,16 @@ use crate::clock;
 pub fn partition_for_key(key: &[u8], count: usize) -> usize {
     let positive: usize = (murmur2(key) & i32::MAX).saturate();
     positive % count.max(1)
+}
+
+/// Like [`partition_for_key`], in a topic that may have a partitioner of its own. `None` if that leaves the choice open.
+pub(crate) fn home_of_key(
+    partitioner: Option<Partitioner>,
+    key: &[u8],
+    count: usize,
+) -> Option<usize> {
+    let hash: usize = key_hash(partitioner.unwrap_or(Partitioner::Murmur2), Some(key))?.saturate();
+    Some(hash % count.max(1))
 }
 
 /// Chooses partitions for records without a key: a random one, until it has got as many bytes as a

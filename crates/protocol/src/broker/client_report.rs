@@ -68,6 +68,8 @@ pub struct Connection {
     pub topics: Vec<TopicTraffic>,
     /// Whether it has also used topics for which the broker has had no room.
     pub has_more_topics: bool,
+    /// Whether it has written with `acks=0`, and so would not notice a refusal.
+    pub writes_without_acks: bool,
 }
 
 /// The use of one topic by one connection.
@@ -165,6 +167,7 @@ impl Connection {
         }
         put_blocks(w, &self.groups, |id, w| w.block(id.as_bytes()));
         put_blocks(w, &self.topics, TopicTraffic::encode);
+        w.bool(self.writes_without_acks);
     }
 
     fn decode(r: &mut Reader<'_>) -> Result<Self, DecodeError> {
@@ -187,6 +190,7 @@ impl Connection {
             bytes_out: number(r)?,
             groups: blocks(r, text)?,
             topics: blocks(r, TopicTraffic::decode)?,
+            writes_without_acks: r.remaining() > 0 && r.bool()?,
         })
     }
 }
@@ -273,6 +277,7 @@ mod tests {
             port: 65_535,
             fetch_version: Some(0),
             bytes_in: 7,
+            writes_without_acks: true,
             groups: vec![String::new()],
             topics: vec![TopicTraffic {
                 name: "t".to_owned(),

@@ -1,4 +1,4 @@
-//! The hashes that only a broker needs: of the metadata of a group's topics, and of a key under each partitioner.
+//! The hashes that a broker needs: of the metadata of a group's topics, and of a key under each partitioner.
 
 use ottla_types::{Saturate as _, Uuid, repartition::Partitioner};
 use xxhash_rust::xxh3::xxh3_64;

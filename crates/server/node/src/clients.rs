@@ -49,6 +49,8 @@ pub(crate) struct Transfer {
     bytes: usize,
     /// Whether it is the kind of fetch with which Ottla's tools look records up. No consumer sends it.
     is_lookup: bool,
+    /// Whether it is a write with `acks=0`.
+    lacks_acks: bool,
 }
 
 impl Transfer {
@@ -58,6 +60,7 @@ impl Transfer {
             version: Some(version),
             bytes,
             is_lookup: false,
+            lacks_acks: false,
         }
     }
 
@@ -67,11 +70,16 @@ impl Transfer {
             version,
             bytes,
             is_lookup: false,
+            lacks_acks: false,
         }
     }
 
     pub(crate) const fn lookup(self, is_lookup: bool) -> Self {
         Self { is_lookup, ..self }
+    }
+
+    pub(crate) const fn without_acks(self, lacks_acks: bool) -> Self {
+        Self { lacks_acks, ..self }
     }
 
     pub(crate) const fn direction(self) -> Direction {
@@ -198,6 +206,7 @@ impl Clients {
         state.advance(now);
         let activity = state.activity.get_or_insert_default();
         activity.note_version(direction, transfer.version);
+        activity.writes_without_acks |= transfer.lacks_acks;
         activity.note(now, &self.shared_topics, topic, direction, bytes.saturate());
         state
             .role

@@ -7,6 +7,7 @@ use ottla_protocol::{
     messages::{MetadataRequest, MetadataResponse, metadata_request::MetadataRequestTopic},
 };
 
+use crate::TopicMetadata;
 use crate::{Admin, ClientError, ClusterMetadata, Connection, cluster::Topics};
 
 impl Admin {
@@ -46,12 +47,14 @@ impl Admin {
         connection: &Connection,
         topics: Option<&[Arc<str>]>,
     ) -> Result<ClusterMetadata, ClientError> {
-        let request = MetadataRequest {
+        let version = connection.version_of(ApiKey::METADATA)?;
+        let mut request = MetadataRequest {
             topics: topics.map(named),
             // Older versions cannot forbid it.
-            allow_auto_topic_creation: connection.version_of(ApiKey::METADATA)? < 4,
+            allow_auto_topic_creation: version < 4,
             ..MetadataRequest::default()
         };
+        TopicMetadata::ask_for_partitioner(&mut request, version);
         let reply = connection.call(&request).await?;
         let response = reply.decode(MetadataResponse::decode)?;
         ClientError::check(response.error_code, None)?;

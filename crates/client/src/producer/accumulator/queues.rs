@@ -3,7 +3,7 @@
 use std::{collections::VecDeque, sync::Arc};
 
 use ottla_records::RecordDraft;
-use ottla_types::{ErrorCode, Saturate, Uuid};
+use ottla_types::{ErrorCode, Saturate, Uuid, repartition::Partitioner};
 use tokio::time::Instant;
 
 use crate::{
@@ -12,7 +12,7 @@ use crate::{
         Delivery, ProducerConfig,
         batch::{Identity, PendingBatch, advance},
         delivery::Outcome,
-        partitioner::{Sticky, partition_for_key},
+        partitioner::{Sticky, home_of_key},
     },
 };
 
@@ -24,7 +24,10 @@ pub(super) struct Topic {
     /// The queues. There are more than `count` if the topic had more partitions before it was deleted.
     pub(super) partitions: Vec<Partition>,
     available: Vec<usize>,
+    partitioner: Option<Partitioner>,
     pub(super) sticky: Sticky,
+    /// The bytes of the batches that have no result yet.
+    pub(super) memory: usize,
 }
 
 #[derive(Default)]
@@ -64,6 +67,7 @@ impl Topic {
                 is_recreated = self.id != metadata.id;
                 self.id = metadata.id;
                 self.count = metadata.partitions.len();
+                self.partitioner = metadata.partitioner;
             }
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => self.count = 0,
             _ => {}
@@ -90,12 +94,9 @@ impl Topic {
         if let Some(index) = partition {
             return index.saturate();
         }
-        match key {
-            Some(key) if !config.ignore_keys => partition_for_key(key, self.count),
-            _ => self
-                .sticky
-                .choose(&self.available, self.count, config.batch_size),
-        }
+        let key = key.filter(|_| !config.ignore_keys);
+        key.and_then(|it| home_of_key(self.partitioner, it, self.count))
+            .unwrap_or_else(|| (self.sticky).choose(&self.available, self.count, config.batch_size))
     }
 }
 

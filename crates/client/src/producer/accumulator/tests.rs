@@ -68,6 +68,7 @@ fn accumulator(idempotent: bool, linger: Duration) -> Accumulator {
         id: Uuid::ZERO,
         is_internal: false,
         partitions: vec![metadata(0), metadata(1)],
+        partitioner: None,
     };
     accumulator.learn("t", &topic, Instant::now());
     accumulator.set_identity((ProducerId(1), ProducerEpoch(0)));

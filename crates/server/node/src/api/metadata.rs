@@ -9,14 +9,16 @@ use std::{borrow::Cow, collections::BTreeSet};
 use ottla_metadata::{
     Image,
     commands::check_topic_name,
-    state::{Partition, Topic},
+    state::{ConfigKind, Partition, Topic},
 };
 use ottla_protocol::messages::{
     MetadataRequest, MetadataResponse,
     metadata_request::MetadataRequestTopic,
     metadata_response::{MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic},
 };
-use ottla_types::{BrokerId, ErrorCode, PartitionIndex, Uuid};
+use ottla_types::{
+    BrokerId, ErrorCode, PartitionIndex, Uuid, extensions::tags, repartition::Partitioner,
+};
 
 use crate::{
     admission::{Resource, TopicKey},
@@ -36,7 +38,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: MetadataRequest<'_>) -> Reply
     if !call.may_compute(count_partitions(&image, named), NANOS_PER_PARTITION) {
         return Reply::Close;
     }
-    let topics = match &request.topics {
+    let mut topics: Vec<_> = match &request.topics {
         Some(asked) if !all => once_each(asked)
             .into_iter()
             .map(|topic| answer_topic(call, &image, &request, topic))
@@ -60,6 +62,9 @@ pub(crate) fn handle(call: &mut Call<'_>, request: MetadataRequest<'_>) -> Reply
             })
             .collect(),
     };
+    if request.unknown_tags.get(tags::PARTITIONER).is_some() {
+        add_partitioners(&image, &mut topics);
+    }
     let cluster_authorized_operations = if request.include_cluster_authorized_operations {
         call.access().cluster_operations()
     } else {
@@ -74,6 +79,17 @@ pub(crate) fn handle(call: &mut Call<'_>, request: MetadataRequest<'_>) -> Reply
         ..MetadataResponse::default()
     };
     call.respond(response)
+}
+
+/// Tells a producer the partitioners that the leaders enforce. It may lack the right to read the topics' settings.
+fn add_partitioners(image: &Image, topics: &mut [MetadataResponseTopic<'_>]) {
+    for topic in topics.iter_mut().filter(|it| it.error_code.is_none()) {
+        let name = topic.name.as_deref().unwrap_or_default();
+        let setting = (image.configs()).value(ConfigKind::TOPIC, name, Partitioner::SETTING);
+        if let Some(partitioner) = setting.and_then(Partitioner::named) {
+            (topic.unknown_tags).push(tags::PARTITIONER, partitioner.name().as_bytes());
+        }
+    }
 }
 
 /// The time for describing and encoding a partition.

@@ -480,7 +480,8 @@ impl<'a> ProduceRequests<'a> {
                     );
                 }
                 // A producer whose records are refused still uses the topic.
-                let (_, bytes) = written.get_or_insert((request.context.version, 0));
+                let lacks_acks = pending.append.acks == Acks::None;
+                let (_, bytes, _) = written.get_or_insert((request.context.version, 0, lacks_acks));
                 if outcome.is_ok() {
                     *bytes += pending.append.sent_bytes;
                     request
@@ -490,8 +491,8 @@ impl<'a> ProduceRequests<'a> {
                 }
                 request.state.appended(pending.position, partition, outcome);
             }
-            if let Some((version, bytes)) = written {
-                let transfer = Transfer::written(version, bytes);
+            if let Some((version, bytes, lacks_acks)) = written {
+                let transfer = Transfer::written(version, bytes).without_acks(lacks_acks);
                 (self.node).note_traffic(self.now, self.connection, partition, transfer);
             }
         }

@@ -105,6 +105,7 @@ pub(super) struct Activity {
     groups: Vec<Box<str>>,
     /// The versions of the last Produce and Fetch requests.
     versions: [Option<i16>; 2],
+    pub(super) writes_without_acks: bool,
 }
 
 impl Activity {
@@ -188,6 +189,7 @@ impl Activity {
         let total = |index: usize| all().map(|it| it[index].bytes.rate(span, 1)).sum();
         (connection.bytes_in, connection.bytes_out) = (total(0), total(1));
         [connection.produce_version, connection.fetch_version] = self.versions;
+        connection.writes_without_acks = self.writes_without_acks;
         connection.has_more_topics = is_remembered(&self.others, now);
         let groups = self.groups.iter().filter(|it| names.shows_group(it));
         connection.groups = groups.map(|it| it.to_string()).collect();

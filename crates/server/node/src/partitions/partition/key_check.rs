@@ -4,7 +4,10 @@
 
 use ottla_protocol::broker::hash::key_hash;
 use ottla_records::{RecordView, validate::ValidatedBatch};
-use ottla_types::{ErrorCode, PartitionIndex, Saturate, repartition::Partitioner};
+use ottla_types::{
+    ErrorCode, PartitionIndex, Saturate,
+    repartition::{MISPLACED, Partitioner},
+};
 
 use super::{Partition, ProduceRefusal, schema_check::SchemaOutcome};
 
@@ -53,7 +56,7 @@ impl KeyCheck {
                 return Some(SchemaOutcome::Repeated);
             }
             let message = format!(
-                "The key belongs in partition {home} of {}, not in {}. The topic has {}={}, so this producer has an \
+                "{MISPLACED} {home} of {}, not in {}. The topic has {}={}, so this producer has an \
                  outdated number of partitions, or another partitioner. Restart or reconfigure it.",
                 self.count,
                 partition.name(),

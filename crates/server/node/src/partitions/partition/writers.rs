@@ -9,6 +9,7 @@ use ottla_config::{Closed, Writer};
 use ottla_types::{
     ErrorCode, Now, ProducerId, RequestToken,
     cluster_mirror::{MirrorState, STATE},
+    repartition::SEALED,
     system_topics::set_command,
 };
 
@@ -50,7 +51,7 @@ impl Partition {
                 set_command(topic, STATE, MirrorState::Open.name())
             ),
             Closed::Repartitioning => format!(
-                "The topic {topic} is sealed while its number of partitions changes. Restart this producer when `ottla topics repartition` has finished."
+                "The topic {topic} {SEALED}. Restart this producer when `ottla topics repartition` has finished."
             ),
             Closed::Copy => format!(
                 "The topic {topic} is a copy of another cluster's topic. It accepts records after `ottla cluster-links --promote` or `--stop`."
