@@ -4,7 +4,6 @@
 //! scenario `avro-compatibility` compares the results with Java's.
 
 mod compare;
-mod data;
 mod decimal;
 mod decode;
 mod encode;
@@ -18,13 +17,11 @@ mod validate;
 
 use std::{any::Any, collections::BTreeSet, sync::Arc};
 
-use serde_json::Value;
-
 use self::{
     model::{Graph, Kind},
     print::Form,
 };
-use crate::{DataError, Import, Notation, Policy, SchemaError, schema::Parsed};
+use crate::{DataError, Import, Notation, Policy, SchemaError, fault::quoted, schema::Parsed};
 
 #[derive(Debug)]
 struct Avro {
@@ -88,7 +85,7 @@ impl Parsed for Avro {
         _message: &[i32],
         data: &[u8],
         notation: &Notation,
-    ) -> Result<Value, DataError> {
+    ) -> Result<String, DataError> {
         decode::decode(&self.graph, data, notation)
     }
 
@@ -99,13 +96,5 @@ impl Parsed for Avro {
         notation: &Notation,
     ) -> Result<Vec<u8>, DataError> {
         encode::encode(&self.graph, json, notation)
-    }
-}
-
-/// A user's text for an error message: quoted, escaped, and cut after 100 characters.
-fn quoted(text: &str) -> String {
-    match text.char_indices().nth(100) {
-        Some((end, _)) => format!("{:?}...", &text[..end]),
-        None => format!("{text:?}"),
     }
 }

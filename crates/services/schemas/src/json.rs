@@ -25,13 +25,15 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-use serde_json::{Value, value::RawValue};
+use serde_json::value::RawValue;
 
 use self::{
     graph::Graph,
     tree::{Json, Order},
 };
-use crate::{DataError, Import, Notation, Policy, SchemaError, schema::Parsed};
+use crate::{
+    DataError, Import, Notation, Policy, SchemaError, limits::JSON_ASSERTIONS, schema::Parsed,
+};
 
 pub(crate) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Arc<dyn Parsed>, SchemaError> {
     let root = Json::parse(text)?;
@@ -71,7 +73,14 @@ impl JsonSchema {
 
 impl Parsed for JsonSchema {
     fn validate(&self) -> Result<(), SchemaError> {
-        let mut patterns = self.graph()?.patterns.iter();
+        let graph = self.graph()?;
+        let asserting = graph.nodes.iter().filter(|it| it.assertions.is_some());
+        if asserting.count() > JSON_ASSERTIONS {
+            return Err(SchemaError::new(format!(
+                "The number of subschemas with a range, a length or a format exceeds the limit of {JSON_ASSERTIONS}"
+            )));
+        }
+        let mut patterns = graph.patterns.iter();
         match patterns.find_map(pattern::Pattern::error) {
             Some(error) => Err(SchemaError::new(error)),
             None => Ok(()),
@@ -119,16 +128,7 @@ impl Parsed for JsonSchema {
         check::check(graph, &data::parse(data)?, data.len())
     }
 
-    fn decode(&self, _message: &[i32], data: &[u8], _: &Notation) -> Result<Value, DataError> {
-        data::to_value(data)
-    }
-
-    fn decode_to_text(
-        &self,
-        _message: &[i32],
-        data: &[u8],
-        _: &Notation,
-    ) -> Result<String, DataError> {
+    fn decode(&self, _message: &[i32], data: &[u8], _: &Notation) -> Result<String, DataError> {
         let value: &RawValue = serde_json::from_slice(data)
             .map_err(|error| DataError::new(format!("Invalid JSON: {error}")))?;
         Ok(data::compact(value.get()))

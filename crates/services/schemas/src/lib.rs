@@ -15,15 +15,25 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+#![cfg_attr(
+    not(all(feature = "avro", feature = "protobuf")),
+    allow(dead_code, reason = "the formats share helpers")
+)]
+
 #[cfg(feature = "avro")]
 mod avro;
+#[cfg(any(feature = "avro", feature = "protobuf"))]
+mod calendar;
+mod document;
 mod error;
+mod fault;
+mod jackson;
 #[cfg(feature = "json")]
 mod json;
 pub mod limits;
-#[cfg(any(feature = "avro", feature = "protobuf"))]
-mod lossy;
 mod notation;
+mod number;
+mod output;
 #[cfg(feature = "protobuf")]
 mod protobuf;
 mod schema;
@@ -31,6 +41,7 @@ pub mod subjects;
 pub mod wire;
 
 pub use error::{DataError, SchemaError};
+pub use jackson::json_key;
 pub use notation::{Notation, Numbers};
 #[cfg(feature = "protobuf")]
 pub use protobuf::decode_protobuf_fields;

@@ -12,6 +12,9 @@ pub const IMPORTS: usize = 1_000;
 /// The total size of the schemas that one schema refers to.
 pub const IMPORT_BYTES: usize = 10_000_000;
 
+/// The total text of the schemas that a cache keeps parsed, unless it has only one. They take [far more](crate::Schema::memory_for) memory.
+pub const CACHED_BYTES: usize = 1_500_000;
+
 /// The nesting of a schema's text: JSON objects and arrays, or Protobuf's blocks.
 pub const SCHEMA_DEPTH: usize = 100;
 
@@ -24,11 +27,17 @@ pub const DATA_DEPTH: usize = 100;
 /// The number of values in one record that is converted to or from JSON.
 pub const DATA_VALUES: usize = 1_000_000;
 
+/// The size of one Avro or Protobuf record after its conversion to or from JSON.
+pub const CONVERTED_BYTES: usize = 128_000_000;
+
 /// The steps of the check of one record, whatever its size: Avro values, Protobuf fields, or [steps](JSON_CHECK_STEPS) of a JSON schema.
 pub const CHECK_STEPS: usize = 50_000_000;
 
 /// The subschemas that a JSON schema can reach, including those of its references.
 pub const JSON_SUBSCHEMAS: usize = 100_000;
+
+/// Those [subschemas](JSON_SUBSCHEMAS) of a new schema that have a range, a length or a format. Each gets a validator of its own.
+pub const JSON_ASSERTIONS: usize = 10_000;
 
 /// The documents and the subschemas with their own `$id` in a JSON schema and its references.
 pub const JSON_IDS: usize = 10_000;
@@ -61,9 +70,6 @@ pub const PROTOBUF_NAMES_BYTES: usize = 64_000_000;
 
 /// The number of incompatible changes that one comparison of Protobuf schemas lists.
 pub const PROTOBUF_FINDINGS: usize = 1_000;
-
-/// The size of the JSON text of one Protobuf record.
-pub const PROTOBUF_JSON_BYTES: usize = 128_000_000;
 
 /// The nesting of Avro types when names are followed, in a comparison and in the form `resolved`.
 pub const AVRO_TYPE_DEPTH: usize = 300;

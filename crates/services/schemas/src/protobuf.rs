@@ -1,7 +1,7 @@
 //! Protocol Buffers, proto2 and proto3.
 //!
 //! A schema arrives as `.proto` text or as the base64 of a descriptor, and both become the declarations of [`ast`]. Parsing
-//! ends there. The [`Model`] with resolved names and the [`Mapping`] to JSON are built when they are first needed.
+//! ends there. The [`Model`] with resolved names is built when it is first needed. Records are converted to and from JSON by following it.
 
 mod ast;
 mod binary;
@@ -9,8 +9,8 @@ mod builtin;
 mod check;
 mod compatibility;
 mod descriptor;
+mod from_json;
 mod lexer;
-mod mapping;
 mod model;
 mod normalize;
 mod parser;
@@ -18,6 +18,7 @@ mod printer;
 mod schemaless;
 mod to_json;
 mod validate;
+mod well_known;
 
 use std::{
     any::Any,
@@ -27,12 +28,10 @@ use std::{
 
 use base64::{Engine as _, engine::general_purpose};
 pub use schemaless::decode_protobuf_fields;
-use serde_json::Value;
 
 use self::{
     ast::File,
     check::Purpose,
-    mapping::Mapping,
     model::{Id, Model},
     printer::{Extensions, print},
 };
@@ -44,7 +43,6 @@ struct Protobuf {
     text: String,
     imports: Vec<(String, File)>,
     linked: OnceLock<Result<Linked, SchemaError>>,
-    mapping: OnceLock<Result<Mapping, DataError>>,
 }
 
 #[derive(Debug)]
@@ -67,7 +65,6 @@ pub(crate) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Arc<dyn Parsed
         file,
         imports: imports.collect::<Result<_, _>>()?,
         linked: OnceLock::new(),
-        mapping: OnceLock::new(),
     }))
 }
 
@@ -166,11 +163,6 @@ impl Protobuf {
         }
         Ok((model, id))
     }
-
-    fn mapping(&self, model: &Model) -> Result<&Mapping, DataError> {
-        let mapping = self.mapping.get_or_init(|| Mapping::new(model));
-        mapping.as_ref().map_err(Clone::clone)
-    }
 }
 
 impl Parsed for Protobuf {
@@ -254,13 +246,18 @@ impl Parsed for Protobuf {
         message: &[i32],
         data: &[u8],
         notation: &Notation,
-    ) -> Result<Value, DataError> {
+    ) -> Result<String, DataError> {
         let (model, id) = self.find_message(message)?;
-        to_json::convert((model, self.mapping(model)?), id, data, notation)
+        to_json::convert(model, id, data, notation)
     }
 
-    fn encode(&self, message: &[i32], json: &str, _: &Notation) -> Result<Vec<u8>, DataError> {
+    fn encode(
+        &self,
+        message: &[i32],
+        json: &str,
+        notation: &Notation,
+    ) -> Result<Vec<u8>, DataError> {
         let (model, id) = self.find_message(message)?;
-        self.mapping(model)?.encode(model, id, json)
+        from_json::convert(model, id, json, notation)
     }
 }

@@ -4,7 +4,7 @@ use std::{fmt, sync::Arc};
 
 use serde_json::Value;
 
-use crate::{DataError, Notation, SchemaError, limits};
+use crate::{DataError, Notation, SchemaError, document::Document, limits};
 
 /// A schema language. Confluent's API calls it `schemaType`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -84,16 +84,12 @@ pub(crate) trait Parsed: fmt::Debug + Send + Sync + std::any::Any {
         policy: Policy,
     ) -> Result<Vec<String>, SchemaError>;
     fn check(&self, message: &[i32], data: &[u8]) -> Result<(), DataError>;
-    fn decode(&self, message: &[i32], data: &[u8], notation: &Notation)
-    -> Result<Value, DataError>;
-    fn decode_to_text(
+    fn decode(
         &self,
         message: &[i32],
         data: &[u8],
         notation: &Notation,
-    ) -> Result<String, DataError> {
-        Ok(self.decode(message, data, notation)?.to_string())
-    }
+    ) -> Result<String, DataError>;
     fn encode(
         &self,
         message: &[i32],
@@ -135,6 +131,12 @@ impl Schema {
             format,
             parsed: parsed?,
         })
+    }
+
+    /// An estimate of the memory that a dense schema takes, if it is parsed from `text_bytes` of text with its references.
+    #[must_use]
+    pub const fn memory_for(text_bytes: usize) -> usize {
+        text_bytes.saturating_mul(40)
     }
 
     /// The schema's language.
@@ -205,7 +207,13 @@ impl Schema {
     /// Converts `data`, without a prefix, to the JSON that Confluent's console consumers print. An Avro decimal becomes a
     /// string with its digits.
     pub fn decode(&self, message: &[i32], data: &[u8]) -> Result<Value, DataError> {
-        self.parsed.decode(message, data, &Notation::default())
+        let text = self.decode_to_text(message, data)?;
+        let document = match self.format {
+            Format::Json => Document::parse(&text)?,
+            // The binary formats allow a map to repeat a key, and the last entry counts.
+            Format::Avro | Format::Protobuf => Document::index(&text)?,
+        };
+        Ok(document.root().to_value())
     }
 
     /// Like [`Self::decode`], as compact text. The numbers of a JSON record keep all their digits.
@@ -220,11 +228,11 @@ impl Schema {
         data: &[u8],
         notation: &Notation,
     ) -> Result<String, DataError> {
-        self.parsed.decode_to_text(message, data, notation)
+        self.parsed.decode(message, data, notation)
     }
 
-    /// Converts JSON to data without a prefix. It accepts what [`Self::decode`] returns for valid data, except for Protobuf
-    /// values without a standard JSON form, and an `Any` of a type that the schema lacks.
+    /// Converts JSON to data without a prefix. It accepts what [`Self::decode_as`] returns for valid data in any notation but the
+    /// standard one.
     pub fn encode(&self, message: &[i32], json: &str) -> Result<Vec<u8>, DataError> {
         self.encode_from(message, json, &Notation::default())
     }

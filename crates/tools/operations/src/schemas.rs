@@ -51,7 +51,7 @@ pub use ottla_schemas::{
     wire::{Guid, SchemaId},
 };
 pub use ottla_schemas::{
-    Notation, Schema,
+    Notation, Schema, json_key, limits,
     subjects::{context_prefix, topic_of},
 };
 pub use reading::Reading;

@@ -1,18 +1,16 @@
 //! The logical type `decimal`, as text such as `"199.99"`. Avro's JSON encoding would show its bytes as characters.
 
-use std::iter::repeat_n;
-
 use serde_json::Value;
 
 use super::model::{Kind, Node};
-use crate::Numbers;
+use crate::{Numbers, number::Exact};
 
 /// The size up to which bytes are converted, which takes quadratic time.
 const MAX_BYTES: usize = 64;
 /// The digits that always fit into [`MAX_BYTES`].
 const MAX_PRECISION: usize = 153;
-/// The significant digits that a double always keeps.
-const DOUBLE_DIGITS: usize = 15;
+/// The shortest text in which letters count as a unit or a word. Shorter ones are the bytes of too many ordinary amounts.
+const MIN_WITH_UNIT: usize = 4;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Decimal {
@@ -34,9 +32,9 @@ impl Decimal {
             .get("logicalType")
             .filter(|it| *it == "decimal")?;
         let number = |value: &Value| usize::try_from(value.as_u64()?).ok();
-        let precision = number(node.properties.get("precision")?)?;
+        let precision = number(node.properties.get("precision")?)?.min(MAX_PRECISION);
         let scale = node.properties.get("scale").map_or(Some(0), number)?;
-        ((1..=MAX_PRECISION).contains(&precision) && scale <= precision).then_some(Self {
+        (precision > 0 && scale <= precision).then_some(Self {
             precision,
             scale,
             size,
@@ -44,7 +42,7 @@ impl Decimal {
     }
 
     /// The JSON of `bytes`. `None` if they are to be shown as bytes.
-    pub(super) fn value(self, bytes: &[u8], form: Numbers) -> Option<Value> {
+    pub(super) fn json(self, bytes: &[u8], form: Numbers) -> Option<String> {
         let text = self.text(bytes)?;
         let with_places = |places: usize| {
             let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
@@ -54,28 +52,17 @@ impl Decimal {
                 .to_owned()
         };
         match form {
-            Numbers::Digits => Some(text.into()),
-            Numbers::Places(places) => Some(with_places(places).into()),
-            Numbers::Plain => with_places(0).parse().ok().map(Value::Number),
-            Numbers::Standard => None,
+            Numbers::Digits => Some(format!("\"{text}\"")),
+            Numbers::Places(places) => Some(format!("\"{}\"", with_places(places))),
+            Numbers::Plain => Some(with_places(0)),
+            Numbers::Standard | Numbers::Guarded => None,
         }
     }
 
     /// Whether `bytes` have the type's size, and a value within its precision.
     pub(super) fn holds(self, bytes: &[u8]) -> bool {
         self.size.is_none_or(|it| it == bytes.len())
-            && self
-                .text(bytes)
-                .is_some_and(|it| self.bytes(&it.into()).is_some())
-    }
-
-    /// Whether `text` has a point, and is exactly what [`Self::text`] gives for some value.
-    pub(super) fn is_printed(self, text: &str) -> bool {
-        text.contains('.')
-            && self
-                .bytes(&text.into())
-                .and_then(|it| self.text(&it))
-                .is_some_and(|it| it == text)
+            && self.text(bytes).is_some_and(|it| self.bytes(&it).is_some())
     }
 
     /// The text of a big-endian two's complement. `None` if `bytes` are empty or too many.
@@ -101,41 +88,16 @@ impl Decimal {
         Some([sign, whole, point, fraction].concat())
     }
 
-    /// The bytes of a string or number. `None` if it is no decimal, or would have to be rounded.
-    pub(super) fn bytes(self, value: &Value) -> Option<Vec<u8>> {
-        let text = match value {
-            Value::String(text) => text.clone(),
-            // The parser has rounded a longer number already.
-            Value::Number(number) if number.is_f64() => {
-                Some(number.as_f64()?.to_string()).filter(|it| {
-                    it.replace(['-', '.'], "").trim_start_matches('0').len() <= DOUBLE_DIGITS
-                })?
-            }
-            Value::Number(number) => number.to_string(),
-            _ => return None,
-        };
-        let unsigned = text.strip_prefix('-').unwrap_or(&text);
-        let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, "0"));
-        let is_number = |part: &str| !part.is_empty() && part.bytes().all(|it| it.is_ascii_digit());
-        if !is_number(whole) || !is_number(fraction) {
-            return None;
-        }
-        let (whole, fraction) = (
-            whole.trim_start_matches('0'),
-            fraction.trim_end_matches('0'),
-        );
-        let zeros = repeat_n(b'0', self.scale.checked_sub(fraction.len())?);
-        if whole.len() + self.scale > self.precision {
-            return None;
-        }
+    /// The bytes of the number in `text`. `None` if it is no number, or would have to be rounded.
+    pub(super) fn bytes(self, text: &str) -> Option<Vec<u8>> {
+        let number = Exact::parse(text)?;
         let mut bytes = vec![0; MAX_BYTES];
-        for digit in whole.bytes().chain(fraction.bytes()).chain(zeros) {
-            let mut carry = digit - b'0';
+        for mut carry in number.shifted(self.scale, self.precision)? {
             for byte in bytes.iter_mut().rev() {
                 [carry, *byte] = (u16::from(*byte) * 10 + u16::from(carry)).to_be_bytes();
             }
         }
-        if unsigned.len() < text.len() {
+        if number.is_negative {
             negate(&mut bytes);
         }
         let repeats_sign = |pair: &&[u8]| matches!(pair, [0, 0..=0x7f] | [0xff, 0x80..=0xff]);
@@ -147,9 +109,72 @@ impl Decimal {
     /// The description of a valid value, for an error message.
     pub(super) fn expectation(self) -> String {
         let (whole, scale) = (self.precision - self.scale, self.scale);
-        format!(
-            "a decimal in a string, with at most {whole} digits before the point and {scale} after it"
-        )
+        format!("a decimal with at most {whole} digits before the point and {scale} after it")
+    }
+}
+
+/// Whether the schema calls `node` a decimal, even one that [`Decimal`] cannot convert.
+pub(super) fn is_declared(node: &Node) -> bool {
+    let name = node.properties.get("logicalType");
+    name.is_some_and(|it| it == "decimal" || it == "big-decimal")
+}
+
+/// Whether `text` is more likely to be meant as a number, or as a word in its place, than as the bytes of one.
+///
+/// Digits alone are also the bytes of ordinary amounts: "09" is 123.45. So they pass if the standard `form` was asked for.
+pub(super) fn resembles_number(text: &str, form: Numbers) -> bool {
+    let is_numeric = |it: &u8| it.is_ascii_digit() || matches!(it, b'.' | b',');
+    let is_sign = |it: char| " $£¥%".contains(it);
+    let is_unit =
+        |it: char| is_sign(it) || (text.len() >= MIN_WITH_UNIT && it.is_ascii_alphabetic());
+    let is_number = [text.trim_matches(is_sign), text.trim_matches(is_unit)]
+        .iter()
+        .any(|it| it.replace(',', ".").parse::<f64>().is_ok());
+    // This finds amounts with groups, such as "1,299.00 EUR".
+    let is_amount = text
+        .chars()
+        .all(|it| it.is_ascii_graphic() || it.is_whitespace() || is_sign(it))
+        && text.contains(|it: char| it.is_ascii_digit())
+        && text
+            .as_bytes()
+            .windows(3)
+            .any(|it| it.iter().all(is_numeric));
+    let is_word = text.eq_ignore_ascii_case("n/a")
+        || (text.len() >= MIN_WITH_UNIT && text.bytes().all(|it| it.is_ascii_alphabetic()));
+    (is_number || is_amount || is_word) && (form != Numbers::Standard || text.contains('.'))
+}
+
+/// The JSON string of `text`, marked as bytes by an escaped digit or letter. No JSON library escapes these characters.
+pub(super) fn marked(text: &str) -> String {
+    let mut json = String::from('"');
+    let mut is_marked = false;
+    for character in text.chars() {
+        let is_mark = !is_marked && character.is_ascii_alphanumeric();
+        is_marked |= is_mark;
+        match is_mark || character.is_control() || matches!(character, '"' | '\\') {
+            true => json.push_str(&format!("\\u{:04x}", u32::from(character))),
+            false => json.push(character),
+        }
+    }
+    json + "\""
+}
+
+/// Whether the JSON string `raw` has the mark of [`marked`].
+pub(super) fn is_marked(raw: &str) -> bool {
+    let escapes = raw.split("\\\\").flat_map(|it| it.split("\\u00").skip(1));
+    escapes
+        .filter_map(|it| u8::from_str_radix(it.get(..2)?, 16).ok())
+        .any(|it| it.is_ascii_alphanumeric())
+}
+
+/// The description of a valid decimal in a standard `form`, for an error message.
+pub(super) fn standard_expectation(form: Numbers) -> &'static str {
+    match form {
+        Numbers::Guarded => {
+            "a decimal as a number without quotes, or as its bytes (add notation=readable to the URL if strings have digits, \
+             or notation=standard if they have bytes)"
+        }
+        _ => "a decimal as a number without quotes, or as its bytes in Avro's standard JSON",
     }
 }
 

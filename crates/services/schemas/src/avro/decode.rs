@@ -3,52 +3,57 @@
 //! A check allocates nothing for valid data. It passes over the types that take no bytes, so its time depends on the size of
 //! the data and not on the size of the schema.
 
-use serde_json::{Map, Value};
-
 use super::{
-    data::{Budget, Fault, descend},
-    decimal::Decimal,
-    model::{Enum, Graph, Id, Kind, Node, Record, Union},
-    syntax,
+    decimal::{self, Decimal},
+    model::{Graph, Id, Kind, Node, Record, Union},
     time::Time,
 };
-use crate::{DataError, Notation, limits::CHECK_STEPS};
+use crate::{
+    DataError, Notation,
+    fault::{Budget, Fault, descend},
+    limits::CHECK_STEPS,
+    output::Output,
+};
+
+type Outcome = Result<(), Fault>;
 
 pub(super) fn check(graph: &Graph, data: &[u8]) -> Result<(), DataError> {
     Reader::<false>::read(graph, data, &Notation::default())?;
     Ok(())
 }
 
-pub(super) fn decode(graph: &Graph, data: &[u8], notation: &Notation) -> Result<Value, DataError> {
-    Ok(Reader::<true>::read(graph, data, notation)?)
+pub(super) fn decode(graph: &Graph, data: &[u8], notation: &Notation) -> Result<String, DataError> {
+    Ok(Reader::<true>::read(graph, data, notation)?.into_text()?)
 }
 
-/// Without `BUILD`, the values that the methods return mean nothing.
-struct Reader<'a, const BUILD: bool> {
+/// Without `PRINT`, the output stays empty.
+struct Reader<'a, const PRINT: bool> {
     graph: &'a Graph,
     rest: &'a [u8],
     notation: &'a Notation,
+    out: Output,
     budget: Budget,
     /// The values read so far. With nested records, one byte can hold a hundred.
     steps: usize,
 }
 
-impl<'a, const BUILD: bool> Reader<'a, BUILD> {
-    fn read(graph: &'a Graph, data: &'a [u8], notation: &'a Notation) -> Result<Value, Fault> {
+impl<'a, const PRINT: bool> Reader<'a, PRINT> {
+    fn read(graph: &'a Graph, data: &'a [u8], notation: &'a Notation) -> Result<Output, Fault> {
         let mut reader = Self {
             graph,
             rest: data,
             notation,
+            out: Output::new(notation, if PRINT { 2 * data.len() } else { 0 }),
             budget: Budget::default(),
             steps: 0,
         };
         // Confluent's serializers write no length if the whole schema is `bytes`.
-        let value = match graph[graph.root].kind {
+        match graph[graph.root].kind {
             Kind::Bytes => reader.bytes(&graph[graph.root], data.len())?,
             _ => reader.value(graph.root, 0)?,
-        };
+        }
         match reader.rest.len() {
-            0 => Ok(value),
+            0 => Ok(reader.out),
             1 => Err(Fault::new("1 byte follows the end of the value")),
             left => Err(Fault::new(format!(
                 "{left} bytes follow the end of the value"
@@ -56,7 +61,11 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
         }
     }
 
-    fn value(&mut self, id: Id, depth: usize) -> Result<Value, Fault> {
+    fn print(&mut self, write: impl FnOnce(&mut Output) -> Outcome) -> Outcome {
+        if PRINT { write(&mut self.out) } else { Ok(()) }
+    }
+
+    fn value(&mut self, id: Id, depth: usize) -> Outcome {
         let node = &self.graph[id];
         self.steps += 1;
         if self.steps > CHECK_STEPS {
@@ -64,22 +73,34 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
                 "the record has more than {CHECK_STEPS} values"
             )));
         }
-        if BUILD {
+        if PRINT {
             self.budget.spend(1)?;
         } else if node.empty {
-            return Ok(Value::Null);
+            return Ok(());
         }
         match &node.kind {
-            Kind::Null => Ok(Value::Null),
-            Kind::Boolean => self.boolean(),
-            Kind::Int => self.int().map(|it| self.integer(node, it.into())),
-            Kind::Long => self.long().map(|it| self.integer(node, it)),
-            Kind::Float => Ok(Self::float(f32::from_le_bytes(self.array()?))),
-            Kind::Double => Ok(Self::real(f64::from_le_bytes(self.array()?))),
+            Kind::Null => self.print(|out| out.put("null")),
+            Kind::Boolean => match self.array()? {
+                [byte @ (0 | 1)] => self.print(|out| out.json(&(byte == 1))),
+                [byte] => Err(Fault::new(format!("the byte {byte} is not a boolean"))),
+            },
+            Kind::Int => self.int().and_then(|it| self.integer(node, it.into())),
+            Kind::Long => self.long().and_then(|it| self.integer(node, it)),
+            Kind::Float => self
+                .array()
+                .and_then(|it| self.print(|out| out.float(f32::from_le_bytes(it)))),
+            Kind::Double => self
+                .array()
+                .and_then(|it| self.print(|out| out.double(f64::from_le_bytes(it)))),
             Kind::Bytes => self.length().and_then(|length| self.bytes(node, length)),
             Kind::Fixed(size) => self.bytes(node, *size),
-            Kind::String => self.string().and_then(|text| self.text(text)),
-            Kind::Enum(symbols) => self.symbol(symbols),
+            Kind::String => self
+                .string()
+                .and_then(|text| self.print(|out| out.json(text))),
+            Kind::Enum(symbols) => {
+                let symbol = self.choice(&symbols.symbols, "the enum has no symbol")?;
+                self.print(|out| out.json(symbol))
+            }
             Kind::Union(union) => self.union(union, depth),
             Kind::Record(record) => self.record(record, descend(depth)?),
             Kind::Array(item) => self.items(*item, descend(depth)?),
@@ -87,47 +108,56 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
         }
     }
 
-    fn record(&mut self, record: &Record, depth: usize) -> Result<Value, Fault> {
-        if !BUILD {
+    fn record(&mut self, record: &Record, depth: usize) -> Outcome {
+        if !PRINT {
             for field in record.occupied.iter().map(|at| &record.fields[*at]) {
-                let value = self.value(field.schema, depth);
-                value.map_err(|fault| fault.in_field(&field.name))?;
+                self.value(field.schema, depth)
+                    .map_err(|fault| fault.in_field(&field.name))?;
             }
-            return Ok(Value::Null);
+            return Ok(());
         }
-        let mut members = Map::new();
+        self.out.put("{")?;
         for field in &record.fields {
-            let value = self.value(field.schema, depth);
-            let value = value.map_err(|fault| fault.in_field(&field.name))?;
-            members.insert(self.copy(&field.name)?, value);
+            self.out.name(&field.name)?;
+            self.value(field.schema, depth)
+                .map_err(|fault| fault.in_field(&field.name))?;
         }
-        Ok(members.into())
+        self.out.put("}")
     }
 
-    fn union(&mut self, union: &Union, depth: usize) -> Result<Value, Fault> {
+    fn union(&mut self, union: &Union, depth: usize) -> Outcome {
         let id = *self.choice(&union.branches, "the union has no branch")?;
         let branch = &self.graph[id];
         if matches!(branch.kind, Kind::Null) {
-            return Ok(Value::Null);
+            return self.print(|out| out.put("null"));
         }
-        let value = self.value(id, descend(depth)?)?;
-        let is_named = || {
-            self.notation.uses(
-                branch
-                    .named
-                    .as_ref()
-                    .map_or_else(|| branch.label(), |it| it.name.short()),
-            )
-        };
-        if !BUILD || self.notation.has_bare_unions && !is_named() {
-            return Ok(value);
+        if !PRINT || self.is_bare(union, branch) {
+            return self.value(id, descend(depth)?);
         }
-        Ok(Map::from_iter([(self.copy(branch.label())?, value)]).into())
+        self.out.put("{")?;
+        self.out.name(branch.label())?;
+        self.value(id, descend(depth)?)?;
+        self.out.put("}")
     }
 
-    fn symbol(&mut self, symbols: &Enum) -> Result<Value, Fault> {
-        let symbol = self.choice(&symbols.symbols, "the enum has no symbol")?;
-        self.text(symbol)
+    /// Whether the value of `branch` is printed without its name.
+    fn is_bare(&self, union: &Union, branch: &Node) -> bool {
+        let short = || (branch.named.as_ref()).map_or_else(|| branch.label(), |it| it.name.short());
+        let is_only =
+            || union.branches.len() - usize::from(union.positions.contains_key("null")) == 1;
+        // The encoder would take such a value for one with its name.
+        let may_seem_named = || match &branch.kind {
+            Kind::Map(member) => matches!(
+                self.graph[*member].kind,
+                Kind::Map(_) | Kind::Record(_) | Kind::Union(_)
+            ),
+            Kind::Record(record) => {
+                matches!(&record.fields[..], [only] if union.positions.contains_key(&only.name))
+            }
+            _ => false,
+        };
+        self.notation.has_bare_unions && !self.notation.uses(short())
+            || self.notation.has_bare_options && is_only() && !may_seem_named()
     }
 
     fn choice<'c, T>(&mut self, choices: &'c [T], problem: &str) -> Result<&'c T, Fault> {
@@ -136,47 +166,42 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
         choice.ok_or_else(|| Fault::new(format!("{problem} with the index {index}")))
     }
 
-    fn items(&mut self, item: Id, depth: usize) -> Result<Value, Fault> {
-        let mut items = Vec::new();
+    fn items(&mut self, item: Id, depth: usize) -> Outcome {
         let mut index = 0;
+        self.print(|out| out.put("["))?;
         self.blocks(|reader, count| {
-            if !BUILD && reader.graph[item].empty {
+            if !PRINT && reader.graph[item].empty {
                 return reader.budget.spend(count);
             }
             for _ in 0..count {
-                let value = reader.value(item, depth);
-                let value = value.map_err(|fault| fault.at_index(index))?;
-                if BUILD {
-                    items.push(value);
-                }
+                reader.print(Output::separate)?;
+                reader
+                    .value(item, depth)
+                    .map_err(|fault| fault.at_index(index))?;
                 index += 1;
             }
             Ok(())
         })?;
-        Ok(Value::Array(items))
+        self.print(|out| out.put("]"))
     }
 
-    fn members(&mut self, member: Id, depth: usize) -> Result<Value, Fault> {
-        let mut members = BUILD.then(Map::new);
+    fn members(&mut self, member: Id, depth: usize) -> Outcome {
+        self.print(|out| out.put("{"))?;
         self.blocks(|reader, count| {
             for _ in 0..count {
                 let key = reader.string()?;
-                let value = reader.value(member, depth);
-                let value = value.map_err(|fault| fault.at_key(key))?;
-                if let Some(members) = &mut members {
-                    members.insert(reader.copy(key)?, value);
-                }
+                reader.print(|out| out.name(key))?;
+                reader
+                    .value(member, depth)
+                    .map_err(|fault| fault.at_key(key))?;
             }
             Ok(())
         })?;
-        Ok(members.map_or(Value::Null, Value::Object))
+        self.print(|out| out.put("}"))
     }
 
     /// Calls `read` with the count of each block of an array or map. A negative count is followed by the block's size.
-    fn blocks(
-        &mut self,
-        mut read: impl FnMut(&mut Self, usize) -> Result<(), Fault>,
-    ) -> Result<(), Fault> {
+    fn blocks(&mut self, mut read: impl FnMut(&mut Self, usize) -> Outcome) -> Outcome {
         loop {
             let count = self.long()?;
             if count == 0 {
@@ -197,62 +222,29 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
         }
     }
 
-    fn integer(&self, node: &Node, number: i64) -> Value {
-        let text = (BUILD && self.notation.has_times_as_text).then(|| Time::of(node)?.text(number));
-        text.flatten().map_or_else(|| number.into(), Value::String)
-    }
-
-    fn boolean(&mut self) -> Result<Value, Fault> {
-        match self.array()? {
-            [byte @ (0 | 1)] => Ok(Value::Bool(byte == 1)),
-            [byte] => Err(Fault::new(format!("the byte {byte} is not a boolean"))),
-        }
-    }
-
-    /// A float with its shortest digits, such as 19.99 for 19.989999771118164.
-    fn float(number: f32) -> Value {
-        #[expect(
-            clippy::cast_possible_truncation,
-            reason = "this is how the value is encoded again"
-        )]
-        let is_same = |it: &f64| (*it as f32).to_bits() == number.to_bits();
-        let short = BUILD.then(|| format!("{number:e}").parse().ok()).flatten();
-        Self::real(short.filter(is_same).unwrap_or_else(|| number.into()))
-    }
-
-    fn real(number: f64) -> Value {
-        if BUILD {
-            syntax::from_double(number)
-        } else {
-            Value::Null
+    fn integer(&mut self, node: &Node, number: i64) -> Outcome {
+        let text = (PRINT && self.notation.has_times_as_text).then(|| Time::of(node)?.text(number));
+        match text.flatten() {
+            Some(text) => self.out.json(&text),
+            None => self.print(|out| out.json(&number)),
         }
     }
 
     /// Bytes are a string with one character for each, unless they are a decimal.
-    fn bytes(&mut self, node: &Node, length: usize) -> Result<Value, Fault> {
+    fn bytes(&mut self, node: &Node, length: usize) -> Outcome {
         let bytes = self.take(length)?;
-        if !BUILD {
-            return Ok(Value::Null);
+        if !PRINT {
+            return Ok(());
         }
-        let decimal = Decimal::of(node).and_then(|it| it.value(bytes, self.notation.numbers));
-        let value = decimal
-            .unwrap_or_else(|| Value::String(bytes.iter().copied().map(char::from).collect()));
-        self.budget
-            .spend(Budget::weight(value.as_str().map_or(0, str::len)))?;
-        Ok(value)
-    }
-
-    fn text(&mut self, text: &str) -> Result<Value, Fault> {
-        if BUILD {
-            self.copy(text).map(Value::String)
-        } else {
-            Ok(Value::Null)
+        let form = self.notation.numbers;
+        if let Some(json) = Decimal::of(node).and_then(|it| it.json(bytes, form)) {
+            return self.out.put(json);
         }
-    }
-
-    fn copy(&mut self, text: &str) -> Result<String, Fault> {
-        self.budget.spend(Budget::weight(text.len()))?;
-        Ok(text.to_owned())
+        let text = String::from_iter(bytes.iter().copied().map(char::from));
+        match decimal::is_declared(node) && decimal::resembles_number(&text, form) {
+            true => self.out.put(decimal::marked(&text)),
+            false => self.out.json(&text),
+        }
     }
 
     fn string(&mut self) -> Result<&'a str, Fault> {

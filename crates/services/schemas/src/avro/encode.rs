@@ -3,248 +3,244 @@
 //! The encoder accepts more than Java's: a union's value needs no wrapper if it fits only one branch, and a missing field takes its
 //! default. An integer may be written as `2.0`, and a date or time as text.
 
-use std::collections::BTreeSet;
-
-use ottla_types::Saturate;
-use serde_json::{Map, Value};
+use ottla_types::{Saturate, java};
+use serde_json::Value;
 
 use super::{
-    data::{Budget, Fault, descend},
-    decimal::Decimal,
+    decimal::{self, Decimal},
     model::{Graph, Id, Kind, Node, Record, Union},
-    quoted, syntax,
+    syntax,
     time::Time,
 };
-use crate::{DataError, Notation, Numbers, lossy};
+use crate::{
+    DataError, Notation, Numbers,
+    document::{Document, Json, Type},
+    fault::{Budget, Fault, descend, quoted},
+    number,
+    output::Output,
+};
+
+type Outcome = Result<(), Fault>;
 
 pub(super) fn encode(graph: &Graph, json: &str, notation: &Notation) -> Result<Vec<u8>, DataError> {
-    // The library would replace an object with such a member by the member's value.
-    if json.contains("\"$serde_json::private::") {
-        return Err(DataError::new(
-            "Strings that start with $serde_json::private:: are not supported",
-        ));
-    }
-    let value: Value = serde_json::from_str(json)
-        .map_err(|error| DataError::new(format!("The value is not JSON: {error}")))?;
-    let mut rounded = lossy::doubles(json)?;
-    rounded.retain(|(place, double)| {
-        !lossy::has_same_digits(&json[place.clone()], &format!("{double:e}"))
-    });
+    let document = Document::parse(json)?;
+    let value = document.root();
     let mut writer = Writer {
         graph,
-        out: Vec::new(),
+        notation,
+        out: Output::new(notation, json.len() / 2),
         budget: Budget::default(),
         in_default: false,
-        has_decimals_as_bytes: notation.numbers == Numbers::Standard,
-        rounded: rounded.iter().map(|it| it.1.to_bits()).collect(),
     };
     // Confluent's serializers write no length if the whole schema is `bytes`.
-    let root = &graph[graph.root];
-    match (&root.kind, Decimal::of(root), &value) {
-        (Kind::Bytes, Some(decimal), _) => return Ok(writer.decimal(decimal, &value)?),
-        (Kind::Bytes, None, Value::String(text)) => return Ok(to_bytes(text)?),
-        _ => {}
+    match graph[graph.root].kind {
+        Kind::Bytes => return Ok(writer.binary(&graph[graph.root], value)?),
+        _ => writer.value(graph.root, value, 0)?,
     }
-    writer.value(graph.root, &value, 0)?;
-    Ok(writer.out)
+    Ok(writer.out.bytes)
 }
 
 struct Writer<'a> {
     graph: &'a Graph,
-    out: Vec<u8>,
+    notation: &'a Notation,
+    out: Output,
     /// Counts also the values of branches that were tried in vain.
     budget: Budget,
     /// Whether the value is from a default. There, a union has no wrapper and takes the first branch that fits.
     in_default: bool,
-    has_decimals_as_bytes: bool,
-    /// The bits of the doubles that have lost digits when the JSON was parsed.
-    rounded: BTreeSet<u64>,
 }
 
 impl Writer<'_> {
-    fn value(&mut self, id: Id, value: &Value, depth: usize) -> Result<(), Fault> {
-        let length = value.as_str().map_or(0, str::len);
+    fn value(&mut self, id: Id, value: Json<'_>, depth: usize) -> Outcome {
         let node = &self.graph[id];
-        if let Kind::Union(union) = &node.kind {
-            self.budget.spend(1)?;
-            return self.union(union, value, depth);
-        }
-        self.budget.spend(1 + Budget::weight(length))?;
-        match (&node.kind, value) {
-            (Kind::Record(record), Value::Object(members)) => {
-                self.record(record, members, descend(depth)?)
+        self.budget.spend(1)?;
+        match (&node.kind, value.kind()) {
+            (Kind::Union(union), _) => self.union(union, value, depth),
+            (Kind::Record(record), Type::Object) => self.record(record, value, descend(depth)?),
+            (Kind::Array(item), Type::Array) => self.items(*item, value, descend(depth)?),
+            (Kind::Map(member), Type::Object) => {
+                self.members(node, *member, value, descend(depth)?)
             }
-            (Kind::Array(item), Value::Array(items)) => self.items(*item, items, descend(depth)?),
-            (Kind::Map(member), Value::Object(members)) => {
-                self.members(*member, members, descend(depth)?)
-            }
+            (_, Type::Array | Type::Object) => Err(value.mismatch(&expectation(node))),
             _ => self.scalar(node, value),
         }
     }
 
-    fn scalar(&mut self, node: &Node, value: &Value) -> Result<(), Fault> {
-        if let Some(decimal) = Decimal::of(node).filter(|_| !self.in_default) {
-            let bytes = self.decimal(decimal, value)?;
-            match node.kind {
-                Kind::Bytes => self.bytes(&bytes),
-                _ => self.out.extend(bytes),
-            }
-            return Ok(());
-        }
-        let mismatch = || mismatch(&expectation(node), value);
-        match (&node.kind, value) {
-            (Kind::Null, Value::Null) => {}
-            (Kind::Boolean, Value::Bool(truth)) => self.out.push(u8::from(*truth)),
+    fn scalar(&mut self, node: &Node, value: Json<'_>) -> Outcome {
+        self.budget.spend(Budget::weight(value.raw().len()))?;
+        let mismatch = || value.mismatch(&expectation(node));
+        match (&node.kind, value.kind()) {
+            (Kind::Null, Type::Null) => Ok(()),
+            (Kind::Boolean, Type::Bool(truth)) => self.out.put([u8::from(truth)]),
             (Kind::Int, _) => {
                 let number = self
-                    .integer(node, value)?
-                    .filter(|n| i32::try_from(*n).is_ok());
-                self.long(number.ok_or_else(mismatch)?);
+                    .integer(node, value)
+                    .filter(|it| i32::try_from(*it).is_ok());
+                self.long(number.ok_or_else(mismatch)?)
             }
-            (Kind::Long, _) => self.long(self.integer(node, value)?.ok_or_else(mismatch)?),
-            (Kind::Float, _) => {
-                let number = self.real(value).ok_or_else(mismatch)?;
-                let float = syntax::to_float(number);
-                if float.is_infinite() && number.is_finite() {
-                    return Err(mismatch());
-                }
-                self.out.extend(float.to_le_bytes());
+            (Kind::Long, _) => self.long(self.integer(node, value).ok_or_else(mismatch)?),
+            (Kind::Float, _) => self.out.put(
+                number::real::<f32>(value)
+                    .ok_or_else(mismatch)?
+                    .to_le_bytes(),
+            ),
+            (Kind::Double, _) => self.out.put(
+                number::real::<f64>(value)
+                    .ok_or_else(mismatch)?
+                    .to_le_bytes(),
+            ),
+            (Kind::String, _) => self.bytes(value.string().ok_or_else(mismatch)?.as_bytes()),
+            (Kind::Bytes, _) => self.bytes(&self.binary(node, value)?),
+            (Kind::Fixed(size), _) => {
+                let bytes = Some(self.binary(node, value)?).filter(|it| it.len() == *size);
+                self.out.put(bytes.ok_or_else(mismatch)?)
             }
-            (Kind::Double, _) => {
-                let number = self.real(value).ok_or_else(mismatch)?;
-                self.out.extend(number.to_le_bytes());
+            (Kind::Enum(symbols), _) => {
+                let position = value.string().and_then(|it| symbols.positions.get(&*it));
+                self.count(*position.ok_or_else(mismatch)?)
             }
-            (Kind::String, Value::String(text)) => self.bytes(text.as_bytes()),
-            (Kind::Bytes, Value::String(text)) => self.bytes(&to_bytes(text)?),
-            (Kind::Fixed(size), Value::String(text)) if text.chars().count() == *size => {
-                self.out.extend(to_bytes(text)?);
-            }
-            (Kind::Enum(symbols), Value::String(text)) => {
-                self.count(*symbols.positions.get(text).ok_or_else(mismatch)?);
-            }
-            _ => return Err(mismatch()),
-        }
-        Ok(())
-    }
-
-    fn refuse_rounded(&self, value: &Value) -> Result<(), Fault> {
-        match value.as_f64().filter(|_| value.is_f64()) {
-            Some(double) if self.rounded.contains(&double.to_bits()) => Err(Fault::new(format!(
-                "the number would be rounded to {value}"
-            ))),
-            _ => Ok(()),
+            _ => Err(mismatch()),
         }
     }
 
-    fn integer(&self, node: &Node, value: &Value) -> Result<Option<i64>, Fault> {
-        Ok(match value {
-            _ if self.in_default || value.is_i64() || value.is_u64() => value.as_i64(),
-            Value::String(text) => Time::of(node).and_then(|it| it.number(text)),
-            _ => {
-                self.refuse_rounded(value)?;
-                value.as_f64().and_then(|it| it.to_string().parse().ok())
-            }
-        })
-    }
-
-    fn decimal(&self, decimal: Decimal, value: &Value) -> Result<Vec<u8>, Fault> {
-        let Some(text) = value.as_str().filter(|_| self.has_decimals_as_bytes) else {
-            let bytes = decimal
-                .bytes(value)
-                .ok_or_else(|| mismatch(&decimal.expectation(), value))?;
-            return self.refuse_rounded(value).map(|()| bytes);
-        };
-        let bytes = to_bytes(text)?;
-        if decimal.is_printed(text) || !decimal.holds(&bytes) {
-            return Err(mismatch(
-                "a decimal as a number without quotes, or as its bytes in Avro's standard JSON",
-                value,
-            ));
-        }
-        Ok(bytes)
-    }
-
-    fn real(&self, value: &Value) -> Option<f64> {
-        match syntax::big_integer(value) {
+    fn integer(&self, node: &Node, value: Json<'_>) -> Option<i64> {
+        match value.number() {
             Some(digits) if self.in_default => digits.parse().ok(),
-            _ => syntax::to_double(value),
+            Some(digits) => number::integer(digits),
+            None => Time::of(node)
+                .filter(|_| !self.in_default)?
+                .number(&value.string()?),
         }
     }
 
-    fn record(
-        &mut self,
-        record: &Record,
-        members: &Map<String, Value>,
-        depth: usize,
-    ) -> Result<(), Fault> {
-        if !self.in_default {
-            self.refuse_unknown_fields(record, members)?;
+    /// The content of a value of the type `bytes`, or of a fixed type.
+    fn binary(&self, node: &Node, value: Json<'_>) -> Result<Vec<u8>, Fault> {
+        let text = value.string();
+        let numbers = self.notation.numbers;
+        let is_doubtful = |text: &str| {
+            decimal::resembles_number(text, numbers) && !decimal::is_marked(value.raw())
+        };
+        let Some(decimal) = Decimal::of(node) else {
+            let text = text.ok_or_else(|| value.mismatch(&expectation(node)))?;
+            if decimal::is_declared(node) && is_doubtful(&text) {
+                return Err(value.mismatch(
+                    "the bytes of a decimal, since this type cannot be converted from digits",
+                ));
+            }
+            return to_bytes(&text);
+        };
+        match text {
+            Some(text) if self.in_default && decimal::resembles_number(&text, Numbers::Guarded) => {
+                Err(Fault::new(format!(
+                    "the field is missing, and Avro reads its default {} as bytes, which are another number. Give the value",
+                    quoted(&text)
+                )))
+            }
+            Some(text) if self.in_default => to_bytes(&text),
+            Some(text) if numbers.is_standard() || decimal::is_marked(value.raw()) => {
+                let bytes = to_bytes(&text)
+                    .ok()
+                    .filter(|it| !is_doubtful(&text) && decimal.holds(it));
+                bytes.ok_or_else(|| value.mismatch(decimal::standard_expectation(numbers)))
+            }
+            _ => {
+                let bytes = text
+                    .as_deref()
+                    .or_else(|| value.number())
+                    .and_then(|it| decimal.bytes(it));
+                bytes.ok_or_else(|| value.mismatch(&decimal.expectation()))
+            }
         }
-        for field in &record.fields {
-            let written = match (members.get(&field.name), &field.default) {
-                (Some(value), _) => self.value(field.schema, value, depth),
+    }
+
+    fn record(&mut self, record: &Record, object: Json<'_>, depth: usize) -> Outcome {
+        let mut values = vec![None; record.fields.len()];
+        self.budget.spend(Budget::weight(values.len()))?;
+        for (examined, (name, value)) in object.members().enumerate() {
+            self.budget.spend(Budget::weight(name.len()))?;
+            // Members usually come in the order of the fields.
+            let expected = record
+                .fields
+                .get(examined)
+                .filter(|it| it.name == name)
+                .map(|_| examined);
+            match expected.or_else(|| record.positions.get(&*name).copied()) {
+                Some(position) => values[position] = Some(value),
+                None if self.in_default => {}
+                None => {
+                    self.budget.spend(examined)?;
+                    return Err(Fault::new("the schema has no such field").in_field(&name));
+                }
+            }
+        }
+        for (index, (field, value)) in record.fields.iter().zip(&values).enumerate() {
+            let written = match (value, &field.default) {
+                (Some(value), _) => self.value(field.schema, *value, depth),
                 (None, Some(default)) => self.default(field.schema, default, depth),
                 (None, None) => Err(Fault::new("the field is missing, and has no default")),
             };
-            self.budget.spend(Budget::weight(field.name.len()))?;
-            written.map_err(|fault| fault.in_field(&field.name))?;
-        }
-        Ok(())
-    }
-
-    fn refuse_unknown_fields(
-        &mut self,
-        record: &Record,
-        members: &Map<String, Value>,
-    ) -> Result<(), Fault> {
-        let mut examined = 0;
-        for key in members.keys() {
-            examined += 1 + Budget::weight(key.len());
-            if !record.positions.contains_key(key) {
-                self.budget.spend(examined)?;
-                return Err(Fault::new("the schema has no such field").in_field(key));
+            if let Err(fault) = written {
+                self.budget
+                    .spend(values[index..].iter().flatten().count())?;
+                return Err(fault.in_field(&field.name));
             }
         }
         Ok(())
     }
 
-    fn default(&mut self, id: Id, default: &Value, depth: usize) -> Result<(), Fault> {
+    fn default(&mut self, id: Id, default: &Value, depth: usize) -> Outcome {
+        let mut text = String::new();
+        syntax::write(&mut text, default);
+        self.budget.spend(Budget::weight(text.len()))?;
+        let document = Document::index(&text).map_err(|error| Fault::new(error.to_string()))?;
         let outer = std::mem::replace(&mut self.in_default, true);
-        let written = self.value(id, default, depth);
+        let written = self.value(id, document.root(), depth);
         self.in_default = outer;
         written
     }
 
-    fn items(&mut self, item: Id, items: &[Value], depth: usize) -> Result<(), Fault> {
-        if !items.is_empty() {
-            self.count(items.len());
-        }
-        for (index, value) in items.iter().enumerate() {
-            let written = self.value(item, value, depth);
-            written.map_err(|fault| fault.at_index(index))?;
-        }
-        self.count(0);
-        Ok(())
+    /// Begins the one block of an array or map.
+    fn block(&mut self, count: usize) -> Outcome {
+        self.budget.spend(Budget::weight(count))?;
+        if count > 0 { self.count(count) } else { Ok(()) }
     }
 
-    fn members(&mut self, id: Id, members: &Map<String, Value>, depth: usize) -> Result<(), Fault> {
-        if !members.is_empty() {
-            self.count(members.len());
+    fn items(&mut self, item: Id, array: Json<'_>, depth: usize) -> Outcome {
+        self.block(array.items().count())?;
+        for (index, value) in array.items().enumerate() {
+            self.value(item, value, depth)
+                .map_err(|fault| fault.at_index(index))?;
         }
+        self.count(0)
+    }
+
+    fn members(&mut self, map: &Node, id: Id, object: Json<'_>, depth: usize) -> Outcome {
+        let mut members = Vec::from_iter(object.members());
+        if self.notation.orders_maps_as_java {
+            let has_strings = map
+                .properties
+                .get("avro.java.string")
+                .is_some_and(|it| it == "String");
+            let hash = if has_strings {
+                java::string_hash
+            } else {
+                utf8_hash
+            };
+            java::sort_by_hash_code(&mut members, |(key, _)| hash(key));
+        }
+        self.block(members.len())?;
         for (key, value) in members {
             self.budget.spend(Budget::weight(key.len()))?;
-            self.bytes(key.as_bytes());
-            let written = self.value(id, value, depth);
-            written.map_err(|fault| fault.at_key(key))?;
+            self.bytes(key.as_bytes())?;
+            self.value(id, value, depth)
+                .map_err(|fault| fault.at_key(&key))?;
         }
-        self.count(0);
-        Ok(())
+        self.count(0)
     }
 
-    fn union(&mut self, union: &Union, value: &Value, depth: usize) -> Result<(), Fault> {
-        if let (Value::Null, Some(position)) = (value, union.positions.get("null")) {
-            self.count(*position);
-            return Ok(());
+    fn union(&mut self, union: &Union, value: Json<'_>, depth: usize) -> Outcome {
+        if let (Type::Null, Some(position)) = (value.kind(), union.positions.get("null")) {
+            return self.count(*position);
         }
         let depth = descend(depth)?;
         let Some((position, inner)) = self.wrapped(union, value)? else {
@@ -264,30 +260,34 @@ impl Writer<'_> {
     fn wrapped<'v>(
         &mut self,
         union: &Union,
-        value: &'v Value,
-    ) -> Result<Option<(usize, &'v Value)>, Fault> {
-        let members = value.as_object().filter(|members| members.len() == 1);
-        match members.and_then(|members| members.iter().next()) {
-            Some((label, inner)) if !self.in_default => {
+        value: Json<'v>,
+    ) -> Result<Option<(usize, Json<'v>)>, Fault> {
+        let is_single = value.kind() == Type::Object && value.items().nth(2).is_none();
+        match (is_single && !self.in_default)
+            .then(|| value.members().next())
+            .flatten()
+        {
+            Some((label, inner)) => {
                 self.budget.spend(Budget::weight(label.len()))?;
-                Ok(union.positions.get(label).map(|at| (*at, inner)))
+                Ok(union.positions.get(&*label).map(|at| (*at, inner)))
             }
-            _ => Ok(None),
+            None => Ok(None),
         }
     }
 
-    fn unwrapped(&mut self, union: &Union, value: &Value, depth: usize) -> Result<(), Fault> {
+    fn unwrapped(&mut self, union: &Union, value: Json<'_>, depth: usize) -> Outcome {
         let graph = self.graph;
-        let start = self.out.len();
+        let start = self.out.bytes.len();
         let mut fitting = None;
         let mut faults = Vec::new();
         self.budget.spend(Budget::weight(union.branches.len()))?;
         // A branch that takes the value as it is comes before one that converts it to an integer.
-        let converts = |id: Id| matches!(graph[id].kind, Kind::Int | Kind::Long) && !value.is_i64();
+        let is_integer = value.raw().parse::<i64>().is_ok();
+        let converts = |id: Id| matches!(graph[id].kind, Kind::Int | Kind::Long) && !is_integer;
         let branches = union.branches.iter().enumerate();
         let direct = branches.clone().filter(|it| !converts(*it.1));
         for (position, id) in direct.chain(branches.filter(|it| converts(*it.1))) {
-            if !self.may_fit(&graph[*id], value)
+            if !may_fit(&graph[*id], value)
                 || converts(*id) && fitting.is_some_and(|it| !converts(it))
             {
                 continue;
@@ -296,7 +296,7 @@ impl Writer<'_> {
                 Ok(()) if self.in_default => return Ok(()),
                 Ok(()) => {
                     if let Some(first) = fitting.replace(*id) {
-                        self.out.truncate(start);
+                        self.out.bytes.truncate(start);
                         return Err(ambiguous(&graph[first], &graph[*id]));
                     }
                 }
@@ -307,57 +307,54 @@ impl Writer<'_> {
         match (fitting, faults.pop()) {
             (Some(_), _) => Ok(()),
             (None, Some(fault)) if faults.is_empty() => Err(fault),
-            (None, _) => Err(mismatch(&branch_list(graph, union), value)),
-        }
-    }
-
-    /// Whether `value` is of the JSON type that `node` needs.
-    fn may_fit(&self, node: &Node, value: &Value) -> bool {
-        match &node.kind {
-            _ if value.is_number() && Decimal::of(node).is_some() => true,
-            Kind::Null | Kind::Union(_) => false,
-            Kind::Boolean => value.is_boolean(),
-            Kind::Int | Kind::Long => {
-                value.is_number() || value.is_string() && Time::of(node).is_some()
-            }
-            Kind::Float | Kind::Double => self.real(value).is_some(),
-            Kind::Bytes | Kind::String | Kind::Enum(_) | Kind::Fixed(_) => value.is_string(),
-            Kind::Array(_) => value.is_array(),
-            Kind::Map(_) | Kind::Record(_) => value.is_object(),
+            (None, _) => Err(value.mismatch(&branch_list(graph, union))),
         }
     }
 
     /// Writes the index and the value of a branch, or nothing if the value does not fit.
-    fn branch(
-        &mut self,
-        union: &Union,
-        position: usize,
-        value: &Value,
-        depth: usize,
-    ) -> Result<(), Fault> {
-        let start = self.out.len();
-        self.count(position);
+    fn branch(&mut self, union: &Union, position: usize, value: Json<'_>, depth: usize) -> Outcome {
+        let start = self.out.bytes.len();
+        self.count(position)?;
         let written = self.value(union.branches[position], value, depth);
-        written.inspect_err(|_| self.out.truncate(start))
+        written.inspect_err(|_| self.out.bytes.truncate(start))
     }
 
-    fn bytes(&mut self, bytes: &[u8]) {
-        self.count(bytes.len());
-        self.out.extend_from_slice(bytes);
+    fn bytes(&mut self, bytes: &[u8]) -> Outcome {
+        self.count(bytes.len())?;
+        self.out.put(bytes)
     }
 
-    fn count(&mut self, count: usize) {
-        self.long(count.saturate());
+    fn count(&mut self, count: usize) -> Outcome {
+        self.long(count.saturate())
     }
 
-    fn long(&mut self, number: i64) {
-        let mut zigzag = ((number << 1) ^ (number >> 63)).cast_unsigned();
-        while zigzag >= 0x80 {
-            self.out.push(zigzag.to_le_bytes()[0] | 0x80);
-            zigzag >>= 7;
-        }
-        self.out.push(zigzag.to_le_bytes()[0]);
+    fn long(&mut self, number: i64) -> Outcome {
+        self.out
+            .varint(((number << 1) ^ (number >> 63)).cast_unsigned())
     }
+}
+
+/// Whether `value` is of the JSON type that `node` needs.
+fn may_fit(node: &Node, value: Json<'_>) -> bool {
+    match (&node.kind, value.kind()) {
+        (Kind::Int | Kind::Long | Kind::Float | Kind::Double, Type::Number)
+        | (Kind::Boolean, Type::Bool(_))
+        | (Kind::Bytes | Kind::String | Kind::Enum(_) | Kind::Fixed(_), Type::String)
+        | (Kind::Array(_), Type::Array)
+        | (Kind::Map(_) | Kind::Record(_), Type::Object) => true,
+        (Kind::Float | Kind::Double, Type::String) => number::real::<f64>(value).is_some(),
+        (_, Type::Number) => Decimal::of(node).is_some(),
+        (_, Type::String) => Time::of(node).is_some(),
+        _ => false,
+    }
+}
+
+/// The `hashCode` of Avro's class `Utf8`, since release 1.12.1.
+fn utf8_hash(text: &str) -> i32 {
+    text.bytes().fold(1_i32, |hash, byte| {
+        hash.wrapping_mul(31)
+            .wrapping_add(byte.cast_signed().into())
+    })
 }
 
 fn to_bytes(text: &str) -> Result<Vec<u8>, Fault> {
@@ -377,6 +374,7 @@ fn expectation(node: &Node) -> String {
         return time.expectation();
     }
     match &node.kind {
+        _ if let Some(decimal) = Decimal::of(node) => decimal.expectation(),
         Kind::Null => "null".to_owned(),
         Kind::Bytes => "a string of bytes".to_owned(),
         Kind::Fixed(size) => format!("a string of {size} bytes"),
@@ -394,16 +392,6 @@ fn branch_list(graph: &Graph, union: &Union) -> String {
         labels.push("...".to_owned());
     }
     format!("a value of the union [{}]", labels.join(", "))
-}
-
-fn mismatch(expected: &str, value: &Value) -> Fault {
-    let found = match value {
-        Value::String(text) => quoted(text),
-        Value::Array(_) => "an array".to_owned(),
-        Value::Object(_) => "an object".to_owned(),
-        _ => value.to_string(),
-    };
-    Fault::new(format!("expected {expected}, but found {found}"))
 }
 
 fn ambiguous(first: &Node, second: &Node) -> Fault {

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use super::{
     model::{Field, Graph, Id, Kind, Named, Node, Properties},
     normalize,
-    syntax::{self, separate, write_key, write_string},
+    syntax::{self, write_key},
 };
+use crate::jackson::{separate, write_string};
 use crate::{SchemaError, limits};
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -2,7 +2,11 @@
 
 use serde_json::Value;
 
-use crate::{SchemaError, limits};
+use crate::{
+    SchemaError,
+    jackson::{separate, write_double, write_string},
+    limits,
+};
 
 /// A [`Value`] cannot hold an integer of more than 64 bits, so an object with this one key holds its digits.
 const DIGITS: &str = "$ottla:digits";
@@ -157,47 +161,8 @@ pub(super) fn write(out: &mut String, value: &Value) {
     }
 }
 
-/// Appends a comma, unless an array or object has just begun.
-pub(super) fn separate(out: &mut String) {
-    if !out.ends_with(['[', '{']) {
-        out.push(',');
-    }
-}
-
 pub(super) fn write_key(out: &mut String, key: &str) {
     separate(out);
     write_string(out, key);
     out.push(':');
-}
-
-pub(super) fn write_string(out: &mut String, text: &str) {
-    out.push('"');
-    for character in text.chars() {
-        match character {
-            '"' => out.push_str("\\\""),
-            '\\' => out.push_str("\\\\"),
-            '\u{8}' => out.push_str("\\b"),
-            '\t' => out.push_str("\\t"),
-            '\n' => out.push_str("\\n"),
-            '\u{c}' => out.push_str("\\f"),
-            '\r' => out.push_str("\\r"),
-            '\0'..' ' => out.push_str(&format!("\\u{:04X}", u32::from(character))),
-            _ => out.push(character),
-        }
-    }
-    out.push('"');
-}
-
-/// Java's `Double.toString`, with the shortest digits as since Java 19.
-fn write_double(out: &mut String, number: f64) {
-    if number == 0.0 || (1e-3..1e7).contains(&number.abs()) {
-        return out.push_str(&format!("{number:?}"));
-    }
-    let shortest = format!("{number:E}");
-    if shortest.contains('.') {
-        out.push_str(&shortest);
-    } else {
-        // Java takes the nearest number of two digits, so the smallest double is 4.9E-324.
-        out.push_str(&format!("{number:.1E}"));
-    }
 }

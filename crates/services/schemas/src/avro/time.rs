@@ -1,14 +1,7 @@
 //! The logical types for dates and times, as text in ISO 8601.
 
-use jiff::{
-    SignedDuration, Timestamp,
-    civil::{self, DateTime},
-};
-
 use super::model::{Kind, Node};
-
-const EPOCH: DateTime = civil::datetime(1970, 1, 1, 0, 0, 0, 0);
-const SECOND_NS: i128 = 1_000_000_000;
+use crate::calendar::{EPOCH, SECOND_NS, civil_ns, date_time, instant_ns};
 
 #[derive(Clone, Copy)]
 enum Meaning {
@@ -43,12 +36,7 @@ impl Time {
 
     /// `None` outside the years 0 to 9999, and for a time of day outside the day.
     pub(super) fn text(self, number: i64) -> Option<String> {
-        let ns = i128::from(number) * self.unit_ns;
-        let since = SignedDuration::new(
-            (ns / SECOND_NS).try_into().ok()?,
-            (ns % SECOND_NS).try_into().ok()?,
-        );
-        let time = EPOCH.checked_add(since).ok().filter(|it| it.year() >= 0)?;
+        let time = date_time(i128::from(number) * self.unit_ns)?;
         match self.meaning {
             Meaning::Date => Some(time.date().to_string()),
             Meaning::TimeOfDay => (time.date() == EPOCH.date()).then(|| time.time().to_string()),
@@ -59,16 +47,12 @@ impl Time {
 
     /// `None` if a part of `text` would be lost, or its time zone would have to be guessed.
     pub(super) fn number(self, text: &str) -> Option<i64> {
-        // The library would turn a leap second into the second before it.
-        let text = Some(text).filter(|it| !it.contains(":60"))?;
-        let ns = match (self.meaning, text.strip_suffix('Z')) {
-            (Meaning::Date | Meaning::Local, _) => civil_ns(text)?,
-            (Meaning::TimeOfDay, _) => {
+        let ns = match self.meaning {
+            Meaning::Date | Meaning::Local => civil_ns(text)?,
+            Meaning::TimeOfDay => {
                 civil_ns(&format!("1970-01-01T{text}")).filter(|_| text.contains(':'))?
             }
-            // A `Timestamp` cannot hold 9999-12-31, which often stands for "never".
-            (Meaning::Instant, Some(utc)) => civil_ns(utc)?,
-            (Meaning::Instant, None) => text.parse::<Timestamp>().ok()?.as_nanosecond(),
+            Meaning::Instant => instant_ns(text)?,
         };
         (ns / self.unit_ns)
             .try_into()
@@ -86,12 +70,4 @@ impl Time {
         };
         format!("a whole number or text such as \"{example}\"")
     }
-}
-
-/// The nanoseconds from 1970 to a date and time without an offset.
-fn civil_ns(text: &str) -> Option<i128> {
-    let (date, time) = text.split_at_checked("1970-01-01".len())?;
-    let is_civil = date.matches('-').count() == 2 && !time.contains(['+', '-', '[']);
-    let time = text.parse::<DateTime>().ok().filter(|_| is_civil)?;
-    Some(time.duration_since(EPOCH).as_nanos())
 }

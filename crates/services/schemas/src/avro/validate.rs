@@ -3,10 +3,10 @@
 use serde_json::Value;
 
 use super::{
-    data::Budget,
     model::{Field, Graph, Id, Kind, Named},
     quoted, syntax,
 };
+use crate::fault::Budget;
 use crate::{SchemaError, limits};
 
 pub(super) fn validate(graph: &Graph) -> Result<(), SchemaError> {

@@ -43,6 +43,7 @@ pub(super) fn graph(text: &str, imports: &[(String, String)]) -> Result<Graph> {
         builder.graph.nodes.push(node);
     }
     follow_references(&mut builder.graph.nodes)?;
+    builder.graph.nodes.shrink_to_fit();
     Ok(builder.graph)
 }
 
@@ -471,8 +472,8 @@ fn names(json: &Json) -> Option<BTreeSet<String>> {
 
 fn assertions(keywords: Keywords<'_>) -> Result<Option<Box<Assertions>>> {
     let mut assertions = Assertions::default();
-    let mut add = |keyword: &str, value: Option<Value>| {
-        let entry = value.map(|value| (keyword.to_owned(), value));
+    let mut add = |keyword: &'static str, value: Option<Value>| {
+        let entry = value.map(|value| (keyword, value));
         assertions.keywords.extend(entry);
     };
     for keyword in [
@@ -506,5 +507,6 @@ fn assertions(keywords: Keywords<'_>) -> Result<Option<Box<Assertions>>> {
             Json::Number(number) if json.to_value().as_f64()? > 0.0 => Some(number.clone()),
             _ => None,
         })?;
+    assertions.keywords.shrink_to_fit();
     Ok((!assertions.keywords.is_empty()).then(|| Box::new(assertions)))
 }

@@ -241,16 +241,13 @@ impl Checker<'_> {
                     members.len(),
                 );
             }
-            Data::String(text) if assertions.keywords.contains_key("format") => {
+            Data::String(text) if assertions.get("format").is_some() => {
                 self.budget.steps(4 + text.len())?
             }
             Data::String(text) => self.budget.name(text)?,
             // Fractions are divided with big integers.
             Data::Number(number) if assertions.multiple_of.is_some() => {
-                let divisor = assertions
-                    .keywords
-                    .get("multipleOf")
-                    .and_then(Value::as_f64);
+                let divisor = assertions.get("multipleOf").and_then(Value::as_f64);
                 let bits: usize = number
                     .as_f64()
                     .into_iter()
@@ -280,7 +277,7 @@ impl Checker<'_> {
     fn count(&mut self, assertions: &Assertions, [min, max]: [&str; 2], count: usize) -> Outcome {
         self.budget.steps(1)?;
         for (keyword, beyond) in [(min, Ordering::Less), (max, Ordering::Greater)] {
-            if let Some(limit) = assertions.keywords.get(keyword).and_then(Value::as_u64)
+            if let Some(limit) = assertions.get(keyword).and_then(Value::as_u64)
                 && (count as u64).cmp(&limit) == beyond
             {
                 return self.fail(|| format!("{keyword} is {limit}, but the value has {count}"));
@@ -582,7 +579,7 @@ fn compile(assertions: &Assertions) -> Result<Box<jsonschema::Validator>, Box<st
         .should_validate_formats(true)
         .with_format("idn-email", formats::is_idn_email)
         .with_format("idn-hostname", formats::is_idn_hostname)
-        .build(&Value::Object(assertions.keywords.clone()))
+        .build(&Value::from_iter(assertions.keywords.iter().cloned()))
         .map(Box::new)
         .map_err(|error| format!("The schema is invalid: {}", excerpt(&error.to_string())).into())
 }

@@ -70,20 +70,8 @@ fn sort(members: &mut Members<'_>) {
 
 /// Reads exactly one value within the limits for data.
 pub(super) fn parse(data: &[u8]) -> Result<Data<'_>, DataError> {
-    read(data, true)
-}
-
-/// Like [`parse`], with the members in the order of the text.
-pub(super) fn to_value(data: &[u8]) -> Result<Value, DataError> {
-    // Only sorting finds a repeated name.
-    parse(data)?;
-    Ok(read(data, false)?.to_value())
-}
-
-fn read(data: &[u8], sorts: bool) -> Result<Data<'_>, DataError> {
     let mut deserializer = serde_json::Deserializer::from_slice(data);
     let reader = Reader {
-        sorts,
         depth: 0,
         values: &mut 0,
     };
@@ -151,7 +139,6 @@ fn write_text(text: &str, out: &mut String) {
 /// `Value`'s own reader has no limit on their number. It also parses a string as JSON if its member has the name that
 /// `serde_json` reserves for `RawValue`, so the checked value would not be the one that consumers see.
 struct Reader<'a> {
-    sorts: bool,
     depth: usize,
     values: &'a mut usize,
 }
@@ -159,7 +146,6 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn inner(&mut self) -> Reader<'_> {
         Reader {
-            sorts: self.sorts,
             depth: self.depth + 1,
             values: self.values,
         }
@@ -241,9 +227,7 @@ impl<'de> Visitor<'de> for Reader<'_> {
         while let Some(Name(name)) = access.next_key()? {
             members.push((name, access.next_value_seed(self.inner())?));
         }
-        if self.sorts {
-            sort(&mut members);
-        }
+        sort(&mut members);
         // Parsers disagree on which of the values counts.
         if members.windows(2).any(|pair| pair[0].0 == pair[1].0) {
             return Err(A::Error::custom("a member's name is repeated"));

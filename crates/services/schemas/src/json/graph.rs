@@ -8,7 +8,7 @@ use std::{
     sync::OnceLock,
 };
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use super::{number::Decimal, pattern::Pattern, resolve::Draft, shape::Part};
 
@@ -97,11 +97,18 @@ pub(super) struct Reference {
 /// The keywords that look at one value alone: ranges, lengths, counts, `multipleOf` and `format`.
 #[derive(Debug, Default)]
 pub(super) struct Assertions {
-    /// The keywords as a schema of draft 7.
-    pub(super) keywords: Map<String, Value>,
+    /// The keywords as the members of a schema of draft 7. A map would take several times the memory.
+    pub(super) keywords: Vec<(&'static str, Value)>,
     pub(super) multiple_of: Option<Decimal>,
     /// The validator of `keywords`, compiled for the first record.
     pub(super) validator: OnceLock<Result<Box<jsonschema::Validator>, Box<str>>>,
+}
+
+impl Assertions {
+    pub(super) fn get(&self, keyword: &str) -> Option<&Value> {
+        let found = self.keywords.iter().rfind(|(name, _)| *name == keyword);
+        found.map(|(_, value)| value)
+    }
 }
 
 /// The keywords that apply further schemas to the same value.

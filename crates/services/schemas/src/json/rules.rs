@@ -274,7 +274,7 @@ impl<'a, 'v> Rules<'a, 'v> {
 
     fn limits(&mut self, limits: &[Limit]) {
         for &limit in limits {
-            let value = |node: &Node| node.assertions.as_ref()?.keywords.get(limit.0)?.as_f64();
+            let value = |node: &Node| node.assertions.as_ref()?.get(limit.0)?.as_f64();
             self.limit(limit, value(self.old), value(self.new));
         }
     }

@@ -72,6 +72,26 @@ impl<'a> Reader<'a> {
         Ok(Some((number, value)))
     }
 
+    /// The contents of the group with the number `group`, whose start has been read.
+    pub(super) fn group(&mut self, group: u32) -> Result<&'a [u8], Malformed> {
+        let (start, mut open) = (self.0, 0_usize);
+        loop {
+            let before = self.0.len();
+            match self.field()?.ok_or("the data ends inside a group")? {
+                (number, Raw::GroupEnd) if open == 0 && number == group => {
+                    return Ok(&start[..start.len() - before]);
+                }
+                (_, Raw::GroupEnd) => {
+                    open = open
+                        .checked_sub(1)
+                        .ok_or("a group ends that has not started")?
+                }
+                (_, Raw::GroupStart) => open += 1,
+                _ => {}
+            }
+        }
+    }
+
     /// The next field of a message, or of the group with the number `group`. `None` at its end.
     pub(super) fn field_in(
         &mut self,

@@ -81,13 +81,13 @@ struct Checker<'a> {
 
 /// The encoding of one element of a packed field.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Element {
+pub(super) enum Element {
     Varint,
     Fixed32,
     Fixed64,
 }
 
-fn element(kind: &Kind) -> Option<Element> {
+pub(super) fn element(kind: &Kind) -> Option<Element> {
     match kind {
         Kind::Scalar(Scalar::String | Scalar::Bytes) => None,
         Kind::Scalar(Scalar::Double | Scalar::Fixed64 | Scalar::Sfixed64) => Some(Element::Fixed64),

@@ -3,7 +3,7 @@
 //! As in Confluent's registry, every type of every reference is visible, whether or not its file is imported, and the last
 //! declaration of a name or a field number counts. A type that is not found is no error here: a stored schema may have one.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::OnceLock};
 
 use super::ast::{self, FieldType, File, Label, Literal, Nested, Scalar};
 use crate::{
@@ -44,15 +44,19 @@ pub(super) struct Node {
     pub(super) messages: Vec<Id>,
     /// The fields, including extensions.
     pub(super) fields: BTreeMap<i32, Field>,
-    /// The number of each field that is no extension.
+    /// The number of each field that is no extension, or of each constant of an enum.
     numbers: BTreeMap<String, i32>,
+    /// The number of each field by its name in JSON.
+    json_numbers: OnceLock<BTreeMap<String, i32>>,
     pub(super) required: Vec<i32>,
     pub(super) oneofs: Vec<String>,
     /// The extensions that are declared in this scope.
     extensions: BTreeMap<String, Field>,
     /// The names of each number of an enum.
     pub(super) constants: BTreeMap<i32, Vec<String>>,
-    /// Whether an enum allows only its constants, as in proto2.
+    /// The number of an enum's first constant, which is its default.
+    pub(super) first_constant: i32,
+    /// Whether the type is from proto2, in which an enum allows only its constants.
     pub(super) closed: bool,
 }
 
@@ -60,6 +64,16 @@ impl Node {
     /// The name without the package.
     pub(super) fn local_name(&self) -> &str {
         &self.full_name[self.package_length..]
+    }
+
+    /// The number of the field or constant that JSON calls `name`. A field may also have its declared name there.
+    pub(super) fn number_in_json(&self, name: &str) -> Option<i32> {
+        let fields = self
+            .fields
+            .iter()
+            .map(|(number, it)| (it.json_name.clone(), *number));
+        let by_json_name = self.json_numbers.get_or_init(|| fields.collect()).get(name);
+        by_json_name.or_else(|| self.numbers.get(name)).copied()
     }
 }
 
@@ -73,11 +87,18 @@ pub(super) struct Field {
     pub(super) oneof: Option<usize>,
     pub(super) packed: bool,
     pub(super) is_extension: bool,
+    pub(super) default: Option<Box<Literal>>,
 }
 
 impl Field {
     pub(super) fn is_repeated(&self) -> bool {
         self.label == Some(Label::Repeated)
+    }
+
+    /// Whether the field can be unset. Otherwise that is the same as having the default value.
+    pub(super) fn has_presence(&self) -> bool {
+        let is_scalar = matches!(self.kind, Kind::Scalar(_) | Kind::Enum(_));
+        !self.is_repeated() && (self.label.is_some() || self.oneof.is_some() || !is_scalar)
     }
 }
 
@@ -276,7 +297,14 @@ impl Model {
                 self.qualify(id, &constant.name)?;
                 names.push(constant.name.clone());
             }
-            self.nodes[id].constants = constants;
+            let node = &mut self.nodes[id];
+            node.constants = constants;
+            node.numbers = declared
+                .constants
+                .iter()
+                .map(|it| (it.name.clone(), it.number))
+                .collect();
+            node.first_constant = declared.constants.first().map_or(0, |it| it.number);
         }
         for group in nested.extension_fields().filter_map(ast::Field::group) {
             self.declare_message(scope, group, Role::Group, source)?;
@@ -418,6 +446,9 @@ impl Model {
             linked.json_name.clone_from(name);
         }
         linked.label = label;
+        linked.default = ast::option(&field.options, "default")
+            .cloned()
+            .map(Box::new);
         linked.packed = ast::flag(&field.options, "packed").unwrap_or(proto3);
         Ok(linked)
     }
@@ -451,6 +482,7 @@ fn plain_field(name: &str, kind: Kind) -> Field {
         oneof: None,
         packed: false,
         is_extension: false,
+        default: None,
     }
 }
 

@@ -5,12 +5,10 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use crate::{Format, Schema, SchemaError, wire::Guid};
+use crate::{Format, Schema, SchemaError, limits::CACHED_BYTES, wire::Guid};
 
-/// The text of the schemas in one generation, with their references.
-const GENERATION_BYTES: usize = 8 << 20;
 /// The size that each schema counts in addition to its text.
-const ENTRY_BYTES: usize = 1024;
+const ENTRY_BYTES: usize = 256;
 
 /// The GUID, the text's length and the name of a schema and of all that it refers to. The GUID alone does not identify a
 /// text, since its hash does not mark where the text ends.
@@ -40,7 +38,7 @@ impl Cache {
         };
         let parsed = older.unwrap_or_else(parse);
         let mut generations = lock();
-        if generations.newer_bytes > GENERATION_BYTES {
+        if generations.newer_bytes + bytes > CACHED_BYTES {
             generations.older = std::mem::take(&mut generations.newer);
             generations.newer_bytes = 0;
         }

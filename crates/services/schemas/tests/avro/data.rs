@@ -120,15 +120,13 @@ fn a_decimal_is_read_and_written_as_its_digits() {
         standard(r#""09""#).unwrap(),
         bytes.encode(&[], "123.45").unwrap()
     );
-    assert!(standard(r#""123.45""#).is_err());
+    assert!(standard(r#""123.45""#).is_err() && standard(r#""19.9""#).is_err());
+    assert_eq!(
+        bytes.encode(&[], "12345678901234567.89").unwrap(),
+        bytes.encode(&[], r#""1.234567890123456789e16""#).unwrap()
+    );
     assert!(bytes.encode(&[], "0.10000000000000000001").is_err());
-    for json in [
-        "1.001",
-        r#""12,50""#,
-        r#""""#,
-        "12345678901234567.89",
-        "1e36",
-    ] {
+    for json in ["1.001", r#""12,50""#, r#""""#, "1e36"] {
         let error = fixed.encode(&[], json).unwrap_err().to_string();
         assert!(
             error.contains("36 digits before the point and 2 after"),
@@ -138,21 +136,146 @@ fn a_decimal_is_read_and_written_as_its_digits() {
 }
 
 #[test]
+fn every_decimal_survives_every_notation_and_digits_are_never_taken_for_bytes() {
+    let schema = parse(r#"{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}"#);
+    let notations = [
+        Notation::guarded(),
+        Notation::standard(),
+        Notation::readable(),
+        Notation::plain(),
+    ];
+    let near_digits =
+        [*b"1.5", *b"123", *b" 12", *b"1e2"].map(|[a, b, c]| i32::from_be_bytes([0, a, b, c]));
+    for cents in (-200..15_000).chain(near_digits) {
+        let data = schema.encode(&[], &format!("{cents}e-2")).unwrap();
+        for notation in &notations {
+            let json = schema.decode_as(&[], &data, notation).unwrap();
+            assert_eq!(
+                schema.encode_from(&[], &json, notation).as_ref(),
+                Ok(&data),
+                "{json}"
+            );
+        }
+    }
+    for text in [
+        "0", "20", "19.9", "-5", "+5", "1e3", "19,9", " 20", "$5", "9.90€", "19.9\n", "NaN",
+        "5 kg", "N/A", "free",
+    ] {
+        assert!(
+            schema
+                .encode_from(&[], &json!(text).to_string(), &Notation::guarded())
+                .is_err(),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn only_the_mark_of_the_printer_turns_digits_into_bytes() {
+    let decimal =
+        |parameters: &str| parse(&format!(r#"{{"type":"bytes","logicalType":{parameters}}}"#));
+    for schema in [
+        r#""decimal","precision":18,"scale":2"#,
+        r#""decimal","precision":1000,"scale":2"#,
+        r#""big-decimal""#,
+    ]
+    .map(decimal)
+    {
+        for json in [r#""19.9""#, r#""\u00a319.90""#, r#""\u002B19.90""#] {
+            assert!(
+                schema.encode_from(&[], json, &Notation::guarded()).is_err(),
+                "{json}"
+            );
+        }
+        let printed = schema.decode_as(&[], b"09", &Notation::guarded()).unwrap();
+        assert_eq!(
+            schema
+                .encode_from(&[], &printed, &Notation::readable())
+                .unwrap(),
+            b"09"
+        );
+    }
+}
+
+#[test]
+fn a_default_that_avro_would_read_as_another_number_is_not_filled_in() {
+    let with_default = |default: &str| {
+        parse(&record(&format!(
+            r#"{{"name":"a","type":{{"type":"bytes","logicalType":"decimal","precision":9}},"default":"{default}"}}"#
+        )))
+    };
+    assert!(with_default("0").encode(&[], "{}").is_err());
+    assert_eq!(
+        with_default("\\u0000").encode(&[], "{}").unwrap(),
+        b"\x02\0"
+    );
+}
+
+#[test]
+fn a_float_is_the_nearest_one_but_never_zero_or_infinite_instead() {
+    let float = parse(r#""float""#);
+    assert_eq!(
+        float.encode(&[], "3.4028235e+38").unwrap(),
+        f32::MAX.to_le_bytes()
+    );
+    assert!(float.encode(&[], "3.5e38").is_err() && float.encode(&[], "1e-60").is_err());
+}
+
+#[test]
+fn a_map_can_have_the_order_of_avro_for_java() {
+    let schema = parse(r#"{"type":"map","values":"int"}"#);
+    let notation = Notation {
+        orders_maps_as_java: true,
+        ..Notation::default()
+    };
+    let data = schema
+        .encode_from(
+            &[],
+            r#"{"host":1,"region":1,"zone":2,"core":1,"é":3}"#,
+            &notation,
+        )
+        .unwrap();
+    assert_eq!(
+        schema.decode_to_text(&[], &data).unwrap(),
+        r#"{"host":1,"é":3,"zone":2,"region":1,"core":1}"#
+    );
+}
+
+#[test]
+fn a_result_stays_within_the_size_that_the_caller_allows() {
+    let item = record(&format!(
+        r#"{{"name":"a","type":"string","default":"{}"}}"#,
+        "x".repeat(99)
+    ));
+    let schema = parse(&format!(r#"{{"type":"array","items":{item}}}"#));
+    let notation = Notation {
+        max_bytes: Some(250),
+        ..Notation::default()
+    };
+    assert!(schema.encode_from(&[], "[{},{}]", &notation).is_ok());
+    assert!(schema.encode_from(&[], "[{},{},{}]", &notation).is_err());
+    assert!(
+        schema
+            .decode_as(&[], &schema.encode(&[], "[{},{},{}]").unwrap(), &notation)
+            .is_err()
+    );
+}
+
+#[test]
 fn an_integer_may_have_a_point_but_is_never_rounded() {
     let long = parse(r#"["null","long"]"#);
-    for (json, same) in [("2.0", "2"), ("-0", "0"), ("1.7e18", "1700000000000000000")] {
+    for (json, same) in [
+        ("2.0", "2"),
+        ("-0", "0"),
+        ("1.7e18", "1700000000000000000"),
+        ("9007199254740993.0", "9007199254740993"),
+    ] {
         assert_eq!(
             long.encode(&[], json).unwrap(),
             long.encode(&[], same).unwrap()
         );
     }
-    for json in [
-        "2.5",
-        "9007199254740993.0",
-        "1e-400",
-        "1e19",
-        r#"{"long":1,"long":2}"#,
-    ] {
+    for json in ["2.5", "1e-400", "1e19", r#"{"long":1,"long":2}"#] {
         assert!(long.encode(&[], json).is_err(), "{json}");
     }
     assert_eq!(

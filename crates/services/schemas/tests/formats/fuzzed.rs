@@ -47,6 +47,7 @@ fn exercise(format: Format, text: &str, old: &[u8], record: &[u8]) {
         black_box(schema.encode(&[], &value.to_string()).is_ok());
     }
     black_box(schema.encode(&[], &String::from_utf8_lossy(record)).is_ok());
+    black_box(ottla_schemas::json_key(&String::from_utf8_lossy(record)).is_ok());
 }
 
 /// Each line is a request (`METHOD PATH BODY`), or a record of `_schemas` (`RECORD KEY VALUE`).

@@ -107,6 +107,14 @@ fn the_work_for_a_record_is_limited() {
 }
 
 #[test]
+fn only_a_new_schema_has_a_limit_for_its_assertions() {
+    let schema = |count| parse(&json!({"anyOf": vec![json!({"minimum": 1}); count]}));
+    schema(limits::JSON_ASSERTIONS).validate().unwrap();
+    let stored = schema(limits::JSON_ASSERTIONS + 1);
+    assert!(stored.validate().is_err() && stored.check(&[], b"1").is_ok());
+}
+
+#[test]
 fn ordinary_patterns_reach_no_limit() {
     let words = "wörd ".repeat(20_000);
     for (pattern, text, is_valid) in [

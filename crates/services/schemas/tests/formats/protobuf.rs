@@ -1,6 +1,6 @@
 //! Protobuf schemas and records.
 
-use ottla_schemas::{Format, Import, Policy, Schema, limits};
+use ottla_schemas::{Format, Import, Notation, Policy, Schema, limits};
 use proptest::prelude::*;
 use serde_json::json;
 
@@ -232,10 +232,12 @@ fn a_value_without_a_json_form_hides_nothing() {
         let schema = proto3(&format!(
             "import 'google/protobuf/any.proto'; message M {{ google.protobuf.{kind} a = 1; }}"
         ));
-        assert_eq!(
-            schema.decode(&[], &field(1, &data)),
-            Ok(json!({"a": expected}))
-        );
+        let (data, value) = (field(1, &data), json!({"a": expected}));
+        assert_eq!(schema.decode(&[], &data).as_ref(), Ok(&value));
+        // Any object is a valid `Value`, and the contents of an `Any` must be valid if their type is known.
+        if kind != "Value" && value["a"]["@type"] != "t/M" {
+            assert_eq!(schema.encode(&[], &value.to_string()), Ok(data));
+        }
     }
 }
 
@@ -262,7 +264,7 @@ fn well_known_types_are_decoded_as_encoded() {
 fn no_integer_is_rounded_and_no_member_dropped() {
     let schema = proto3("message M { int64 n = 1; double d = 2; }");
     for number in [
-        "9007199254740993.0",
+        "9007199254740993.5",
         "-9223372036854775809",
         "1.00000000000000000001",
     ] {
@@ -272,6 +274,53 @@ fn no_integer_is_rounded_and_no_member_dropped() {
             .unwrap();
     }
     assert!(schema.encode(&[], r#"{"n":1,"\u006e":2}"#).is_err());
+}
+
+#[test]
+fn a_map_keeps_its_order_and_each_entry_has_its_key_and_value() {
+    let schema = proto3("message M { map<string, int32> m = 2; bool b = 1; }");
+    let data = schema
+        .encode(&[], r#"{"m":{"z":0,"":1},"b":true}"#)
+        .unwrap();
+    assert_eq!(
+        data,
+        b"\x08\x01\x12\x05\x0a\x01z\x10\0\x12\x04\x0a\0\x10\x01"
+    );
+    assert_eq!(
+        schema.decode_to_text(&[], &data).unwrap(),
+        r#"{"b":true,"m":{"z":0,"":1}}"#
+    );
+}
+
+#[test]
+fn repeated_occurrences_are_merged_and_the_last_field_of_a_oneof_counts() {
+    let schema = proto3(
+        "message M { M m = 1; oneof o { int32 a = 2; int32 b = 3; } map<int32, int32> s = 4; }",
+    );
+    let parts = [
+        field(1, b"\x10\x01"),
+        field(4, b"\x10\x01"),
+        field(1, b"\x18\x02"),
+        field(4, b"\x10\x02"),
+    ];
+    assert_eq!(
+        schema.decode_to_text(&[], &parts.concat()).unwrap(),
+        r#"{"m":{"b":2,"s":{}},"s":{"0":2}}"#
+    );
+}
+
+#[test]
+fn the_standard_notation_has_the_defaults_of_proto2() {
+    let schema = parse(
+        "message M { optional int32 n = 1 [default = 7]; optional E e = 2; optional group G = 3 { optional float f = 1; } } enum E { B = 2; A = 1; }",
+    );
+    assert_eq!(schema.decode_to_text(&[], b"").unwrap(), "{}");
+    let data = schema.encode(&[], r#"{"g":{"f":3.4028235e+38}}"#).unwrap();
+    assert_eq!(
+        schema.decode_as(&[], &data, &Notation::standard()).unwrap(),
+        r#"{"n":7,"e":"B","g":{"f":3.4028235e+38}}"#
+    );
+    assert_eq!(schema.encode(&[], r#"{"n":"1e2"}"#).unwrap(), b"\x08\x64");
 }
 
 #[test]

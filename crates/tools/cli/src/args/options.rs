@@ -156,6 +156,12 @@ pub(crate) mod shared {
         "The format of values, like --key-format.",
     )
     .extension();
+    pub(crate) const NOTATION: Opt = text(
+        "notation",
+        "name",
+        "The form of decoded decimals and times: readable, plain or standard. Use plain to calculate with them.",
+    )
+    .extension();
     pub(crate) const SCHEMA_REGISTRY: Opt =
         text("schema-registry", "url", "The URLs of the schema registry.").extension();
     pub(crate) const RESET_SINCE: Opt = text(

@@ -19,7 +19,7 @@ const READER_SWITCHES: &str = "parse.key parse.headers ignore.error auto.registe
 const FORMATTER_SWITCHES: &str = "print.timestamp print.partition print.offset print.delivery print.epoch print.headers print.key print.value print.schema.ids";
 
 const READER_TEXTS: &str = "key.separator null.marker headers.delimiter headers.separator headers.key.separator key.format value.format key.serializer value.serializer";
-const FORMATTER_TEXTS: &str = "key.separator line.separator headers.separator schema.id.separator null.literal key.format value.format key.deserializer value.deserializer headers.deserializer";
+const FORMATTER_TEXTS: &str = "key.separator line.separator headers.separator schema.id.separator null.literal notation key.format value.format key.deserializer value.deserializer headers.deserializer";
 
 /// The reader's properties that choose a schema, after `key.` or `value.`.
 pub(crate) const OF_SCHEMAS: [&str; 12] = [

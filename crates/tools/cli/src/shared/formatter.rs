@@ -192,7 +192,7 @@ impl Formatter {
                 }
             }
         }
-        for (option, key) in DECODING {
+        for (option, key) in DECODING.into_iter().chain([("notation", "notation")]) {
             if let Some(value) = parsed.value(option)? {
                 given::set_option(OWNER, &mut properties, key, option, value, err)?;
             }

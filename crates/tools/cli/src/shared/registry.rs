@@ -110,6 +110,12 @@ pub(crate) fn format_named(name: &str) -> Result<Format, &'static str> {
     Format::from_name(&name.trim().to_ascii_uppercase()).ok_or("expected avro, json or protobuf")
 }
 
+/// The notation that the user has named.
+pub(crate) fn notation_named(name: &str) -> Result<Notation, String> {
+    Notation::named(name.trim())
+        .ok_or_else(|| format!("The notation must be one of: {}.", joined(Notation::NAMES)))
+}
+
 /// The notation of a reader or formatter. Confluent's classes keep to Avro's standard JSON, so that their dumps can be exchanged.
 pub(crate) fn notation(is_confluents: bool) -> Notation {
     if is_confluents {

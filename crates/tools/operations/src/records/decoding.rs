@@ -6,11 +6,11 @@ use ottla_client::RecordView;
 
 use crate::schemas::{
     DecodeError, Decoder, Decoding, Format, LoadedSchema, Notation, Part, Raw, SchemaId,
+    limits::CACHED_BYTES,
 };
 
-/// The most schemas that a scan holds, and the most bytes of their text.
+/// The most schemas that a scan holds.
 const MAX_SCHEMAS: usize = 1000;
-const MAX_TEXT_BYTES: usize = 32 << 20;
 /// No further id is looked up after this many have failed. Binary data can look like countless ids.
 const MAX_FAILURES: usize = 200;
 
@@ -54,7 +54,9 @@ impl Schemas {
     pub(super) async fn load(&mut self, (part, id): Needed) -> Option<DecodeError> {
         let loading = self.decoder.load(part, id).await;
         // Two schemas of any size fit, so a record's key and value are loaded together at the second attempt.
-        if self.loaded.len() >= MAX_SCHEMAS || self.text_bytes > MAX_TEXT_BYTES {
+        if self.loaded.len() >= MAX_SCHEMAS
+            || self.text_bytes > CACHED_BYTES && self.loaded.values().flatten().count() > 1
+        {
             self.loaded.retain(|_, it| it.is_err());
             self.text_bytes = 0;
         }

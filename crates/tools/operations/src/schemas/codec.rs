@@ -2,7 +2,7 @@
 //!
 //! Responsible for the cache of schemas and failures. Not responsible for the choice of a reading.
 //!
-//! I1  the cache has at most `MAX_ENTRIES` entries and, unless it has only one, `MAX_TEXT_BYTES` of schema text
+//! I1  the cache has at most `MAX_ENTRIES` entries and, unless it has only one, `CACHED_BYTES` of schema text
 //! I2  no lock is held during a call to the registry
 
 use std::{
@@ -13,6 +13,7 @@ use std::{
 
 use ottla_schemas::{
     Notation, Schema,
+    limits::CACHED_BYTES,
     wire::{self, Framed, Guid, SchemaId},
 };
 use parking_lot::Mutex;
@@ -24,7 +25,6 @@ use super::{
 };
 
 const MAX_ENTRIES: usize = 1000;
-const MAX_TEXT_BYTES: usize = 16 << 20;
 /// The time for which a failure is repeated without asking the registry again.
 const FAILURE_LIFETIME: Duration = Duration::from_secs(5);
 
@@ -67,7 +67,8 @@ impl LoadedSchema {
         &self.schema
     }
 
-    pub(crate) const fn text_bytes(&self) -> usize {
+    /// The size of its text, with its references.
+    pub const fn text_bytes(&self) -> usize {
         self.text_bytes
     }
 
@@ -160,7 +161,7 @@ impl LoadedSchema {
     }
 }
 
-/// Finds the schemas of records in a registry. It keeps 1,000 schemas or 16 MiB of their text, and failures for 5 seconds.
+/// Finds the schemas of records in a registry. It keeps 1,000 schemas or 1.5 MB of their text, and failures for 5 seconds.
 /// Clones share the cache, so users with different rights need different codecs.
 #[derive(Clone, Debug)]
 pub struct Codec {
@@ -212,7 +213,7 @@ impl Cache {
             None => self.order.push_back(key),
         }
         while (self.order.len() > MAX_ENTRIES
-            || (self.order.len() > 1 && self.text_bytes > MAX_TEXT_BYTES))
+            || (self.order.len() > 1 && self.text_bytes > CACHED_BYTES))
             && let Some(oldest) = self.order.pop_front()
         {
             self.text_bytes -= self.entries.remove(&oldest).map_or(0, |(it, _)| size(&it));

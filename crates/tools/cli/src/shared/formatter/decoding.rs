@@ -40,7 +40,7 @@ pub(crate) fn is_outage(exception: &Exception) -> bool {
 
 /// Whether a formatter property concerns only decoding, and not the layout of the text.
 pub(super) fn is_decoding_property(key: &str) -> bool {
-    is_registry_property(key) || matches!(key, "key.format" | "value.format")
+    is_registry_property(key) || matches!(key, "key.format" | "value.format" | "notation")
 }
 
 pub(super) fn is_schema_deserializer(class: &str) -> bool {
@@ -87,7 +87,15 @@ impl Decoders {
         }
         let codec = registry.map(Codec::new);
         let is_used = key != Reading::Text || value != Reading::Text;
-        let notation = registry::notation(is_schema_formatter);
+        let notation = match properties.get("notation") {
+            Some(_) if codec.is_none() => {
+                return Err(Exception::config(
+                    "notation needs --decode and a schema registry.",
+                ));
+            }
+            Some(name) => registry::notation_named(name).map_err(Exception::config)?,
+            None => registry::notation(is_schema_formatter),
+        };
         Ok(is_used.then_some(Self {
             codec,
             key,

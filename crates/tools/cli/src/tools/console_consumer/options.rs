@@ -151,6 +151,7 @@ const OPTIONS: &[Opt] = &[
     shared::PARTITIONS,
     shared::KEY_FORMAT,
     shared::VALUE_FORMAT,
+    shared::NOTATION,
     shared::SCHEMA_REGISTRY,
     OUTPUT,
     HELP,

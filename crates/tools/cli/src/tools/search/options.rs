@@ -91,6 +91,9 @@ pub(super) struct Arguments {
     /// The format in which values are read, like --key-format
     #[arg(long, value_name = "FORMAT", value_parser = reading(), hide_possible_values = true)]
     value_format: Option<Reading>,
+    /// The form of decoded decimals and times: readable, plain (to calculate with them) or standard; implies --decode [default: readable]
+    #[arg(long, value_name = "NAME", value_parser = registry::notation_named)]
+    notation: Option<Notation>,
     /// Begin with the newest records
     #[arg(long)]
     pub(super) newest_first: bool,
@@ -160,7 +163,8 @@ impl Arguments {
         properties: &Properties,
         err: &Sink,
     ) -> Result<Decoder, Exception> {
-        let default = match self.decode || self.schema_registry.is_some() {
+        let default = match self.decode || self.schema_registry.is_some() || self.notation.is_some()
+        {
             true => Reading::Auto,
             false => Reading::Text,
         };
@@ -182,7 +186,7 @@ impl Arguments {
                 decoder = decoder.assuming_text(part);
             }
         }
-        Ok(decoder.notation(Notation::readable()))
+        Ok(decoder.notation(self.notation.clone().unwrap_or_else(Notation::readable)))
     }
 
     pub(super) fn reads_uncommitted(&self) -> bool {

@@ -197,7 +197,7 @@ impl Command<'_> {
         }
         if let Some(clients) = plan.clients() {
             err.line(format_args!(
-                "warning: {clients} A client that runs during the finish must be restarted after it."
+                "warning: {clients} A client that runs during the finish must be restarted after it, except for the REST proxy."
             ));
         }
         (plan.warnings.iter()).for_each(|it| err.line(format_args!("warning: {it}")));

@@ -1,11 +1,10 @@
 //! The errors and limits that decoding and encoding share.
 
-use super::quoted;
 use crate::{DataError, limits};
 
 /// An error in a value. It collects its path on the way out, so that valid data pays nothing for it.
 #[derive(Debug)]
-pub(super) struct Fault(Box<Details>);
+pub(crate) struct Fault(Box<Details>);
 
 #[derive(Debug)]
 struct Details {
@@ -17,7 +16,7 @@ struct Details {
 
 impl Fault {
     #[cold]
-    pub(super) fn new(message: impl Into<String>) -> Self {
+    pub(crate) fn new(message: impl Into<String>) -> Self {
         Self(Box::new(Details {
             message: message.into(),
             path: Vec::new(),
@@ -26,18 +25,18 @@ impl Fault {
     }
 
     #[cold]
-    fn limit(message: String) -> Self {
+    pub(crate) fn limit(message: String) -> Self {
         let mut fault = Self::new(message);
         fault.0.is_limit = true;
         fault
     }
 
     /// Whether a limit was reached, so that no other branch of a union may be tried.
-    pub(super) fn is_limit(&self) -> bool {
+    pub(crate) fn is_limit(&self) -> bool {
         self.0.is_limit
     }
 
-    pub(super) fn in_field(self, name: &str) -> Self {
+    pub(crate) fn in_field(self, name: &str) -> Self {
         if name.len() <= 100 && name.chars().all(|c| c.is_alphanumeric() || c == '_') {
             self.inside(format!(".{name}"))
         } else {
@@ -45,11 +44,11 @@ impl Fault {
         }
     }
 
-    pub(super) fn at_key(self, key: &str) -> Self {
+    pub(crate) fn at_key(self, key: &str) -> Self {
         self.inside(format!("[{}]", quoted(key)))
     }
 
-    pub(super) fn at_index(self, index: usize) -> Self {
+    pub(crate) fn at_index(self, index: usize) -> Self {
         self.inside(format!("[{index}]"))
     }
 
@@ -68,16 +67,16 @@ impl From<Fault> for DataError {
 
 /// The count of values towards [`limits::DATA_VALUES`].
 #[derive(Default)]
-pub(super) struct Budget(usize);
+pub(crate) struct Budget(usize);
 
 impl Budget {
     /// The further values that a name or string counts as. Names and defaults come from the schema, so a small record can
     /// repeat a long one many times.
-    pub(super) const fn weight(bytes: usize) -> usize {
+    pub(crate) const fn weight(bytes: usize) -> usize {
         bytes / 100
     }
 
-    pub(super) fn spend(&mut self, values: usize) -> Result<(), Fault> {
+    pub(crate) fn spend(&mut self, values: usize) -> Result<(), Fault> {
         self.0 = self.0.saturating_add(values);
         if self.0 > limits::DATA_VALUES {
             let limit = limits::DATA_VALUES;
@@ -90,7 +89,7 @@ impl Budget {
 }
 
 /// The depth of the values in a record, array, map or union at `depth`. These are the levels of the JSON form.
-pub(super) fn descend(depth: usize) -> Result<usize, Fault> {
+pub(crate) fn descend(depth: usize) -> Result<usize, Fault> {
     if depth >= limits::DATA_DEPTH {
         let limit = limits::DATA_DEPTH;
         return Err(Fault::limit(format!(
@@ -98,4 +97,12 @@ pub(super) fn descend(depth: usize) -> Result<usize, Fault> {
         )));
     }
     Ok(depth + 1)
+}
+
+/// A user's text for an error message: quoted, escaped, and cut after 100 characters.
+pub(crate) fn quoted(text: &str) -> String {
+    match text.char_indices().nth(100) {
+        Some((end, _)) => format!("{:?}...", &text[..end]),
+        None => format!("{text:?}"),
+    }
 }
