@@ -9,7 +9,7 @@ use ottla_client::{
 };
 use ottla_types::{
     Saturate, cluster_mirror,
-    extensions::client_ids,
+    extensions::{client_ids, names::EVENT_STREAM},
     repartition::{COPY, WORK_TOPICS, is_work_topic},
     system_topics::{OWNER, RESTORE_IN_PROGRESS, SystemTopic},
     text::{Quoted, abridged, joined},
@@ -118,17 +118,34 @@ impl Tool<'_> {
     }
 
     /// The reason to wait for clients that read the topic. A consumer without a membership keeps its old positions, and
-    /// may commit them over the translated ones.
+    /// may commit them over the translated ones. An event stream of the REST proxy notices the swap.
     pub(super) fn wait_for_readers(&self, clients: &Listing) -> Option<String> {
         let topic = &*self.names.topic;
         let readers = clients
             .of_topic(topic)
-            .filter(|it| it.reads.contains_key(topic));
+            .filter(|it| it.reads.contains_key(topic) && it.identity.library != EVENT_STREAM);
         let readers = Vec::from_iter(readers.map(|it| &it.identity));
         (!readers.is_empty() && !self.options.allows_readers).then(|| {
             format!(
                 "These clients read the topic, and would skip or repeat records: {}. Stop them, or add --allow-readers to --finish.",
                 abridged(readers, 10)
+            )
+        })
+    }
+
+    /// The reason to wait for producers that would not notice that the sealed topic refuses their records.
+    pub(super) fn wait_for_writers(&self, clients: &Listing) -> Option<String> {
+        let topic = &*self.names.topic;
+        let writers = clients.of_topic(topic).filter(|client| {
+            let mut connections = client.connections.iter();
+            (client.has_more_topics || client.writes.contains_key(topic))
+                && connections.any(|(_, it)| it.writes_without_acks)
+        });
+        let writers = Vec::from_iter(writers.map(|it| &it.identity));
+        (!writers.is_empty()).then(|| {
+            format!(
+                "These clients write the topic with acks=0, and would lose records without an error: {}. Stop them.",
+                abridged(writers, 10)
             )
         })
     }

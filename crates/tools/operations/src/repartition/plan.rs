@@ -325,6 +325,7 @@ impl Tool<'_> {
             format!("{it} has an open transaction. Stop its producers, and let it end.")
         }));
         waits.extend(self.wait_for_readers(&facts.clients));
+        waits.extend(self.wait_for_writers(&facts.clients));
         let mut warnings = Vec::from_iter(groups.hidden_note());
         warnings.extend(survey.expired_note(&facts.settings, self.options.now_ms));
         if facts.settings.role().is_some_and(Role::is_sealed) {
