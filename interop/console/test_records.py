@@ -336,8 +336,9 @@ def test_skipping_a_record_leads_to_the_offset_reset(page: Page, screenshot: Scr
 
 
 def test_records_are_exported_and_a_short_file_says_so(page: Page, cluster: Cluster, screenshot: Screenshot) -> None:
-    page.goto("/topics/orders/records?from=beginning")
+    page.goto("/topics/orders/records")
     follow(page, "Export")
+    expect(page.locator("main")).to_contain_text("Records from the beginning.")
     screenshot(page, "records-export")
     page.get_by_label("Most records").fill("200")
     with page.expect_download(timeout=PATIENCE * 1000) as download:

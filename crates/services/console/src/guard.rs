@@ -13,12 +13,16 @@ use std::{sync::Arc, time::Duration};
 
 use askama::Template;
 use axum::{
+    body::HttpBody as _,
     extract::{Request, State},
     http::{HeaderValue, Method, StatusCode, header},
     middleware::Next,
     response::{IntoResponse, Redirect, Response},
 };
-use tokio::{sync::OnceCell, time::timeout};
+use tokio::{
+    sync::{OnceCell, Semaphore},
+    time::timeout,
+};
 
 use crate::{
     error::{Error, Result},
@@ -32,6 +36,10 @@ use crate::{
 
 /// The largest body: a record of 1 MiB fits even if each byte is percent-encoded.
 pub(crate) const MAX_BODY_BYTES: usize = 4 << 20;
+/// The size up to which a body needs no turn.
+const SMALL_BODY_BYTES: u64 = 64 << 10;
+/// The turns of the requests with a larger body. Each holds several copies of it.
+static LARGE_BODIES: Semaphore = Semaphore::const_new(4);
 /// The time in which a request must be read and its response must begin.
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 
@@ -160,9 +168,18 @@ async fn run(
     next: Next,
 ) -> Result<Response> {
     let is_change = !matches!(*request.method(), Method::GET | Method::HEAD);
+    let mut turn = None;
     if is_change {
         if !pages::only_reads(&visit.path) {
             visit.check_writable()?;
+        }
+        if request
+            .body()
+            .size_hint()
+            .upper()
+            .is_none_or(|it| it > SMALL_BODY_BYTES)
+        {
+            turn = Some(LARGE_BODIES.acquire().await.map_err(Error::internal)?);
         }
         request = token::check(request, &visit.session.csrf, MAX_BODY_BYTES).await?;
         if let Some(login) = login {
@@ -173,9 +190,12 @@ async fn run(
     request.extensions_mut().insert(visit.clone());
     // In a task of its own, a change does not stop halfway and unlogged if the browser goes away.
     let mut response = match is_change {
-        true => tokio::spawn(next.run(request))
-            .await
-            .map_err(Error::internal)?,
+        true => tokio::spawn(async move {
+            let _turn = turn;
+            next.run(request).await
+        })
+        .await
+        .map_err(Error::internal)?,
         false => next.run(request).await,
     };
     response

@@ -7,7 +7,10 @@ use axum::{
     http::header,
     response::{IntoResponse, Response},
 };
-use ottla_operations::records::{Budget, Cursor, Keep, Scan, Step, Stop, Topic};
+use ottla_operations::{
+    records::{Budget, Cursor, Keep, Scan, Step, Stop, Topic},
+    schemas::Notation,
+};
 
 use super::{
     context::Context,
@@ -23,6 +26,10 @@ use crate::{
 };
 
 const FORMATS: [(&str, &str); 2] = [("jsonl", "JSON lines"), ("csv", "CSV")];
+const NOTATIONS: [(&str, &str); 2] = [
+    ("readable", "As on the pages"),
+    ("plain", "For calculating"),
+];
 const DEFAULT_RECORDS: usize = 10_000;
 const MAX_RECORDS: usize = 1_000_000;
 const MAX_BYTES: u64 = 1 << 30;
@@ -37,14 +44,26 @@ struct Page<'a> {
     header: TopicHeader,
     base: &'a str,
     selection: Selection,
+    /// The link to the records that were shown.
+    back: String,
+    /// The link to this form for the newest records, if it would otherwise start at the beginning by default.
+    newest: Option<String>,
 }
 
 pub(super) async fn form(context: Context) -> Result<Response> {
+    let query = &context.visit.query;
+    let mut selection = Selection::parse(query)?;
+    let back = selection.link(&context.base, &[]);
+    let newest = selection.link(&context.path("export"), &[("from", "newest")]);
+    // A file with the newest records first would reverse the history of each key when it is loaded.
+    let newest = selection.prefer_beginning(query).then_some(newest);
     render(&Page {
         frame: context.frame("Export"),
         header: context.header(),
         base: &context.base,
-        selection: Selection::parse(&context.visit.query)?,
+        selection,
+        back,
+        newest,
     })
 }
 
@@ -57,7 +76,10 @@ pub(super) async fn file(context: Context) -> Result<Response> {
     };
     let records = selection::count(query, "count", DEFAULT_RECORDS, MAX_RECORDS)?;
     let slot = context.slots.long().await?;
-    let plan = selection.plan_all(&context, Keep::Whole).await?;
+    let notation = selection::choice(query, "notation", &NOTATIONS)?;
+    let mut plan = selection.plan_all(&context, Keep::Whole).await?;
+    plan.decoder =
+        (plan.decoder.take()).map(|it| it.notation(Notation::named(notation).unwrap_or_default()));
     let budget = Budget::new(records, MAX_BYTES, MAX_TIME);
     let scan = Scan::new(context.topic.clone(), plan, budget)
         .start()
@@ -66,6 +88,7 @@ pub(super) async fn file(context: Context) -> Result<Response> {
     let disposition = attachment(&name, format.extension());
     let options = [
         ("format", format.extension()),
+        ("notation", notation),
         ("count", &records.to_string()),
     ];
     let path = urls::with_query(&context.path("export/file"), options);

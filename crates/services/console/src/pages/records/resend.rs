@@ -15,7 +15,7 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
-use ottla_client::partition_for_key;
+use ottla_client::TopicMetadata;
 use ottla_operations::records::{Budget, Cursor, Outcome, Record, Scan, Stop, Topic, Transaction};
 use ottla_types::{
     Saturate,
@@ -256,7 +256,8 @@ fn form_link(context: &Context, form: &Fields, selection: &Selection) -> String 
 
 /// The partition for a copy of `record`: the one that it came from if that is in the same topic, or
 /// else the one for its key. Records without a key stay together, and so in order.
-fn destination(record: &Record, home: Option<i32>, count: usize) -> i32 {
+fn destination(record: &Record, home: Option<i32>, topic: &TopicMetadata) -> i32 {
+    let count = topic.partitions.len();
     let exists = |partition: &i32| Saturate::<usize>::saturate(*partition) < count;
     home.filter(exists).unwrap_or_else(|| {
         let source: usize = record.partition.saturate();
@@ -264,7 +265,7 @@ fn destination(record: &Record, home: Option<i32>, count: usize) -> i32 {
             .content
             .key
             .as_deref()
-            .map(|key| partition_for_key(key, count));
+            .and_then(|key| topic.partition_for_key(key));
         by_key.unwrap_or_else(|| source % count.max(1)).saturate()
     })
 }
@@ -332,7 +333,7 @@ impl Shipment {
                 }
             }
             shipment.letters.push(Letter {
-                partition: destination(&record, home, topic.partition_count()),
+                partition: destination(&record, home, topic.metadata()),
                 topic: name.to_owned(),
                 is_bare: origin.as_ref().is_some_and(Origin::is_of_share_group)
                     && !dead_letter::has_copy(&record.content),
@@ -524,10 +525,29 @@ fn next_batch(letters: &[Letter]) -> &[Letter] {
 mod tests {
     use super::*;
     use crate::pages::records::sample;
+    use ottla_client::{ErrorCode, PartitionMetadata, Uuid, partition_for_key};
     use ottla_operations::records::Content;
 
     #[test]
     fn a_copy_returns_to_its_partition_or_follows_its_key() {
+        let destination = |record: &Record, home, count| {
+            let partition = |index| PartitionMetadata {
+                index,
+                error: ErrorCode::NONE,
+                leader: 0,
+                leader_epoch: 0,
+                replicas: Vec::new(),
+                isr: Vec::new(),
+            };
+            let topic = TopicMetadata {
+                error: ErrorCode::NONE,
+                id: Uuid::ZERO,
+                is_internal: false,
+                partitions: (0..count).map(partition).collect(),
+                partitioner: None,
+            };
+            destination(record, home, &topic)
+        };
         let mut record = sample(Content::default());
         assert_eq!(destination(&record, Some(4), 5), 4);
         assert_eq!(destination(&record, Some(5), 5), 2);

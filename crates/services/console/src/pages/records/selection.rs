@@ -244,6 +244,18 @@ impl Selection {
         self.kept.iter().cloned().chain(cursors).collect()
     }
 
+    /// Starts at the beginning, if the selection has the default start. Returns whether it had.
+    pub(super) fn prefer_beginning(&mut self, fields: &Fields) -> bool {
+        let is_default = ["from", "after", "before"]
+            .iter()
+            .all(|it| fields.get(it).is_none());
+        if is_default {
+            self.start = Start::Beginning;
+            self.kept.push(("from", "beginning".to_owned()));
+        }
+        is_default
+    }
+
     /// The selection in words.
     pub(super) fn describe(&self) -> String {
         if let (Some(partitions), Some(after), Some(before)) =

@@ -3,7 +3,7 @@
 //! Unlike the producer of `ottla-client`, this never makes a broker create a topic, and never
 //! repeats a request: after a failure nothing is still on its way, and the visitor decides.
 
-use ottla_client::{ClientError, ErrorCode, partition_for_key, relay::produce_once};
+use ottla_client::{ClientError, ErrorCode, relay::produce_once};
 use ottla_operations::records::{Content, Topic};
 use ottla_records::{BatchBuilder, Compression, Header, RecordDraft};
 use ottla_types::Saturate;
@@ -45,8 +45,8 @@ impl From<ClientError> for WriteError {
 
 /// The partition that a producer would choose: by the key, or else any that has a leader.
 pub(super) fn choose_partition(topic: &Topic, key: Option<&[u8]>) -> i32 {
-    if let Some(key) = key {
-        return partition_for_key(key, topic.partition_count()).saturate();
+    if let Some(home) = key.and_then(|it| topic.metadata().partition_for_key(it)) {
+        return home.saturate();
     }
     let mut online: Vec<_> = topic.metadata().partitions.iter().collect();
     online.retain(|partition| partition.leader >= 0);
