@@ -6,7 +6,7 @@ info:
     Produces and consumes over HTTP. If the Kafka listener has a login, send your Kafka credentials with HTTP Basic or as a bearer token.
 
     FORMAT in `application/vnd.kafka.FORMAT.v2+json` is `binary` (base64), `json`, `avro`, `jsonschema` or `protobuf`. Avro and Protobuf
-    have their standard JSON encodings. Numbers and booleans in settings, ids and offsets may be in quotes. Unknown members and
+    have their standard JSON encodings, unless `notation` names another. Numbers and booleans in settings, ids and offsets may be in quotes. Unknown members and
     parameters are refused.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
 security: [{}, { password: [] }, { token: [] }]
@@ -61,11 +61,34 @@ paths:
     post:
       summary: Produce records
       description: The brokers create a missing topic if their settings and the caller's rights allow it. A refused request creates none.
+      parameters: [{ $ref: "#/components/parameters/Notation" }]
       requestBody: { $ref: "#/components/requestBodies/Records" }
       responses:
         "200": { $ref: "#/components/responses/Produced" }
         "401": { $ref: "#/components/responses/Denied" }
         "403": { $ref: "#/components/responses/Denied" }
+        default: { $ref: "#/components/responses/Error" }
+  /topics/{topic}/webhook:
+    parameters: [{ $ref: "#/components/parameters/Topic" }]
+    post:
+      summary: Produce the whole body as the value of one record
+      description: If the subject TOPIC-value exists, the body must be JSON, and is encoded with its latest schema. So is the key with TOPIC-key.
+      parameters:
+        - { name: key, in: query, description: The key., schema: { type: string, minLength: 1 } }
+        - { name: key_header, in: query, description: The header that has the key., schema: { type: string } }
+        - { name: key_field, in: query, description: The path of the key in a JSON body., schema: { type: string, examples: [order.id] } }
+        - { name: keep_headers, in: query, description: "The headers that the record gets, separated by commas.", schema: { type: string } }
+        - { name: notation, in: query, schema: { enum: [readable, plain, standard], default: readable } }
+      requestBody: { content: { application/json: { schema: {} }, application/octet-stream: { schema: { type: string } } } }
+      responses:
+        "200":
+          description: The record is stored
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [topic, partition, offset]
+                properties: { topic: { type: string }, partition: { type: integer }, offset: { type: integer } }
         default: { $ref: "#/components/responses/Error" }
   /topics/{topic}/events:
     parameters: [{ $ref: "#/components/parameters/Topic" }]
@@ -74,7 +97,7 @@ paths:
       parameters: &event-parameters
         - name: from
           in: query
-          description: "`latest`, `earliest` or the id of an event. The stream of one partition also takes an offset."
+          description: "`latest`, `earliest`, a time in RFC 3339, or the id of an event. The stream of one partition also takes an offset."
           schema: { type: string, default: latest, examples: [earliest] }
         - name: Last-Event-ID
           in: header
@@ -82,6 +105,7 @@ paths:
           schema: { type: string }
         - $ref: "#/components/parameters/Format"
         - $ref: "#/components/parameters/Headers"
+        - $ref: "#/components/parameters/Notation"
         - $ref: "#/components/parameters/Isolation"
       responses:
         "200": { $ref: "#/components/responses/Events" }
@@ -106,6 +130,7 @@ paths:
         default: { $ref: "#/components/responses/Error" }
     post:
       summary: Produce records to one partition
+      parameters: [{ $ref: "#/components/parameters/Notation" }]
       requestBody: { $ref: "#/components/requestBodies/Records" }
       responses:
         "200": { $ref: "#/components/responses/Produced" }
@@ -139,6 +164,7 @@ paths:
         - $ref: "#/components/parameters/Timeout"
         - $ref: "#/components/parameters/Format"
         - $ref: "#/components/parameters/Headers"
+        - $ref: "#/components/parameters/Notation"
         - $ref: "#/components/parameters/Isolation"
       responses:
         "200":
@@ -173,7 +199,8 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                name: { type: string, minLength: 1, maxLength: 255, description: "By default a random one. `id` is an older spelling." }
+                name: { type: string, minLength: 1, maxLength: 255, description: By default a random one. }
+                id: { type: [string, "null"], minLength: 1, maxLength: 255, description: Takes precedence over `name`. }
                 format: { $ref: "#/components/schemas/Format" }
                 auto.offset.reset: { enum: [earliest, latest, none, smallest, largest], default: latest }
                 auto.commit.enable: { type: [boolean, string], default: true, description: "With `false`, a read first returns the records that are not committed yet. `enable.auto.commit` is another spelling." }
@@ -227,7 +254,7 @@ paths:
               maxProperties: 1
               properties:
                 topics: { type: array, maxItems: 10000, items: { $ref: "#/components/schemas/TopicName" } }
-                topic_pattern: { type: string, maxLength: 4096, description: "A regular expression for whole names, without look-around." }
+                topic_pattern: { type: string, maxLength: 4096, description: A regular expression of Java for whole names. }
       responses: *done
     delete:
       summary: End the subscription or the assignment
@@ -253,6 +280,7 @@ paths:
         - $ref: "#/components/parameters/MaxBytes"
         - $ref: "#/components/parameters/Timeout"
         - $ref: "#/components/parameters/Headers"
+        - $ref: "#/components/parameters/Notation"
       responses:
         "200": { description: The records, content: *records }
         default: { $ref: "#/components/responses/Error" }
@@ -341,6 +369,7 @@ paths:
     parameters: &of-v3 [{ $ref: "#/components/parameters/Cluster" }, { $ref: "#/components/parameters/Topic" }]
     post:
       summary: Produce a record, or a stream of records
+      parameters: [{ $ref: "#/components/parameters/Notation" }]
       description: |
         The body may have any number of objects, with only white space between them. Their reports come in order, one on each line, while
         the request is open. Check each `error_code`: only a single object with a Content-Length gets its error as the HTTP status too.
@@ -357,6 +386,7 @@ paths:
     parameters: *of-v3
     post:
       summary: Produce up to ten records
+      parameters: [{ $ref: "#/components/parameters/Notation" }]
       requestBody:
         required: true
         content:
@@ -399,6 +429,13 @@ components:
     Format:
       { name: format, in: query, description: By default the format in the Accept header., schema: { $ref: "#/components/schemas/Format" } }
     Headers: { name: headers, in: query, description: Whether records have their headers., schema: { type: boolean, default: false } }
+    Notation:
+      name: notation
+      in: query
+      description: |
+        The form of decimals, times and 64-bit integers in Avro and Protobuf. With `readable` and `plain`, a string for a decimal has its digits.
+        Otherwise it has its bytes, and is refused if it looks like a number, unless `standard` is named and it has no point.
+      schema: { enum: [readable, plain, standard] }
     Isolation: { name: isolation_level, in: query, schema: { $ref: "#/components/schemas/Isolation" } }
     MaxBytes:
       name: max_bytes
@@ -441,15 +478,16 @@ components:
     Events:
       description: |
         Each `message` event has one record as its data, and the position of the stream as its id. In a topic with more than 100
-        partitions, only some events have an id, so a few records may be repeated after a reconnection. A `failure` event has an error as
-        its data, and ends the stream. A request with Last-Event-ID gets the errors 429 and 50301 as such an event, so that a browser retries.
+        partitions, only some events have an id, so a few records may be repeated after a reconnection. A `position` event only carries an
+        id. A `repartition` event says that the stream goes on `from` a time. A `failure` event has an error as its data, and ends the stream.
+        A request with Last-Event-ID gets the errors 429 and 50301 as such an event, so that a browser retries.
       content: { text/event-stream: {} }
   schemas:
     TopicName: { type: string, pattern: "^[A-Za-z0-9._-]{1,249}$", examples: [orders] }
     Index: { type: integer, format: int32, minimum: 0, examples: [0] }
     Format: { enum: [binary, json, avro, jsonschema, protobuf], default: binary }
     Isolation: { enum: [read_uncommitted, read_committed], default: read_committed }
-    Time: { description: "RFC 3339, or milliseconds since 1970", anyOf: [{ type: string, format: date-time }, { type: integer, minimum: 0 }] }
+    Time: { description: "RFC 3339, or seconds since 1970. From 10^11 on, a number is in milliseconds", anyOf: [{ type: string, format: date-time }, { type: number, minimum: 0 }] }
     Headers:
       type: array
       items:
@@ -478,7 +516,7 @@ components:
             | 41601 | The offset is outside the partition |
             | 42201, 42202 | There is no schema for the keys; for the values |
             | 42203, 42204, 42205 | The data does not fit its format or schema; a consumer's setting is invalid; the schema is invalid or unknown |
-            | 50002, 50301 | Kafka has failed the request; the cluster or the registry is unavailable |
+            | 50002, 50301 | Kafka has failed the request; the cluster or the registry is unavailable, or the topic is being repartitioned |
         message: { type: string }
         topic: { type: string, description: "With `partition` and `offset`, the record that cannot be read." }
         partition: { type: integer }
@@ -530,7 +568,7 @@ components:
             type: object
             additionalProperties: false
             properties:
-              key: { description: "JSON is stored without white space, and a key also without needless escapes. A string keeps its quotes." }
+              key: { description: "JSON is stored without white space, and a key as Confluent's proxy writes it. A string keeps its quotes." }
               value: { description: Null or a missing value is a tombstone. }
               partition: { type: [integer, "null"], format: int32 }
         key_schema: { type: [string, "null"], description: Is registered under the subject TOPIC-key., examples: ['"string"'] }

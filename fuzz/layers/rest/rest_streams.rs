@@ -40,9 +40,8 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         if value.is_object() && text.len() <= 1000 {
             assert_eq!(whole, (vec![bytes.trim_ascii().to_vec()], None));
         }
-        for compacted in [compact::compact(text), compact::compact_key(text)] {
-            assert!(!compacted.contains(['\n', '\r']));
-            assert_eq!(serde_json::from_str::<Value>(&compacted).unwrap(), value);
-        }
+        let compacted = compact::compact(text);
+        assert!(!compacted.contains(['\n', '\r']));
+        assert_eq!(serde_json::from_str::<Value>(&compacted).unwrap(), value);
     }
 });

@@ -4,7 +4,10 @@ mod consuming;
 mod http;
 mod missing_topics;
 mod producing;
+mod repartition;
 mod tenants;
+mod values;
+mod webhooks;
 
 use std::process::Command;
 
@@ -37,8 +40,9 @@ fn the_commands_of_the_guide_print_what_it_shows() {
         lines.find_map(|it| it.strip_prefix(start)).unwrap()
     };
     let page = include_str!("../../../../docs/guide/http.md");
-    assert!(page.split_whitespace().count() < 600);
+    assert!(page.split_whitespace().count() < 800);
     let page = page.replace("localhost:8082", after("REST proxy: http://"));
+    let page = page.replace("localhost:8081", after("Schema registry: http://"));
     let shell = |line: &str| {
         finish(
             Command::new("bash").args(["-c", line]).env("no_proxy", "*"),
@@ -52,8 +56,8 @@ fn the_commands_of_the_guide_print_what_it_shows() {
     }
     let metrics = shell(&format!("curl -s {}", after("Metrics: ")));
     for line in [
-        r#"ottla_rest_requests_total{operation="produce",status="200"} 1"#,
-        "ottla_rest_consumed_records_total 2",
+        r#"ottla_rest_requests_total{operation="produce",status="200"} 3"#,
+        "ottla_rest_consumed_records_total 3",
         r#"ottla_rest_resource_used{resource="instances"} 0"#,
     ] {
         assert!(metrics.lines().any(|it| it == line), "{line}");

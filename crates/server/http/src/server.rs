@@ -34,6 +34,9 @@ use crate::{
 
 /// The smallest buffer that hyper accepts.
 const MIN_HEADER_BYTES: usize = 8192;
+/// The bytes that the kernel takes beyond those that it can send. Otherwise it holds megabytes for each client that has stopped reading.
+#[cfg(target_os = "linux")]
+const UNSENT_BYTES: u32 = 64 << 10;
 /// The pause after a failed accept, which usually means that the process has no free descriptor.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(500);
 
@@ -181,6 +184,8 @@ struct Connection {
 impl Connection {
     async fn run(mut self, socket: TcpStream) -> io::Result<()> {
         socket.set_nodelay(true)?;
+        #[cfg(target_os = "linux")]
+        socket2::SockRef::from(&socket).set_tcp_notsent_lowat(UNSENT_BYTES)?;
         self.peer.local_ip = Some(socket.local_addr()?.ip().to_canonical());
         let Some(tls) = &self.options.tls else {
             return self.answer(socket).await;

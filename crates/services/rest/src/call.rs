@@ -42,17 +42,21 @@ pub(crate) struct Call<'a> {
 impl Call<'_> {
     /// The parameters in the URL.
     pub(crate) fn query<T: DeserializeOwned>(&self) -> Result<T> {
+        // The parser would replace such bytes, and so make different keys equal.
+        percent_encoding::percent_decode_str(self.head.uri.query().unwrap_or_default())
+            .decode_utf8()
+            .map_err(|_| Refusal::new(code::BAD_REQUEST, "The query is not UTF-8"))?;
         let query = Query::try_from_uri(&self.head.uri);
         query
             .map(|it| it.0)
             .map_err(|error| Refusal::new(code::BAD_REQUEST, error.body_text()))
     }
 
-    /// An empty claim on the memory for requests.
-    pub(crate) fn request_claim(&self) -> Result<Claim> {
+    /// An empty claim on the memory for responses.
+    pub(crate) fn response_claim(&self) -> Result<Claim> {
         self.shared
             .limits
-            .request_bytes
+            .response_bytes
             .claim(&self.caller.account, 0)
     }
 
@@ -78,7 +82,12 @@ impl Call<'_> {
         unfit: u32,
     ) -> Result<T> {
         let limit = MAX_CONTROL_BYTES.min(self.shared.settings.max_body_bytes);
-        let body = upload.bytes(limit, &mut self.request_claim()?).await?;
+        let mut claim = self
+            .shared
+            .limits
+            .request_bytes
+            .claim(&self.caller.account, 0)?;
+        let body = upload.bytes(limit, &mut claim).await?;
         json::parse(
             if body.trim_ascii().is_empty() {
                 b"{}"

@@ -29,8 +29,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
 /// The size of a batch. It is below the default of `max.message.bytes`; the producer splits batches for a lower limit.
 const BATCH_BYTES: usize = 512 << 10;
-/// The size of the records that one producer holds.
-const PRODUCER_BYTES: usize = 16 << 20;
+/// The size of the records that one producer holds. One topic gets up to half of it.
+const PRODUCER_BYTES: usize = 32 << 20;
 
 /// The hash of a caller's credentials.
 pub(crate) type Identity = [u8; 32];
@@ -41,6 +41,8 @@ pub(crate) struct Caller {
     pub(crate) account: Account,
     pub(crate) admin: Admin,
     pub(crate) producer: Producer,
+    /// The settings for the connections of readers.
+    pub(crate) readers: Connector,
     pub(crate) topics: Topics,
     pub(crate) schemas: Schemas,
     pub(crate) fetchers: Fetchers,
@@ -62,6 +64,9 @@ impl Caller {
             delivery_timeout: DELIVERY_TIMEOUT,
             ..ProducerConfig::default()
         };
+        let connector = admin.cluster().connector().clone();
+        let producer = Producer::new(connector.clone(), config);
+        producer.share_buffer();
         Self {
             identity,
             account: match &session.credentials {
@@ -69,7 +74,8 @@ impl Caller {
                 Credentials::Password(user, _) => Some(user.as_str().into()),
                 Credentials::Token(_) => Some(BASE64_STANDARD.encode(identity).into()),
             },
-            producer: Producer::new(admin.cluster().connector().clone(), config),
+            producer,
+            readers: connector.with_response_memory(shared.limits.fetched_bytes.clone()),
             topics: Topics::new(admin.clone()),
             schemas: Schemas::new(shared.backend.registry(session)),
             fetchers: Fetchers::default(),
@@ -77,11 +83,6 @@ impl Caller {
             logins: Arc::downgrade(logins),
             admin,
         }
-    }
-
-    /// The settings for further connections with this login.
-    pub(crate) fn connector(&self) -> Connector {
-        self.admin.cluster().connector().clone()
     }
 }
 

@@ -144,6 +144,7 @@ const fn of_kafka(error: ErrorCode) -> Option<u32> {
         | ErrorCode::REBALANCE_IN_PROGRESS
         | ErrorCode::INCONSISTENT_GROUP_PROTOCOL
         | ErrorCode::GROUP_ID_NOT_FOUND
+        | ErrorCode::INCONSISTENT_TOPIC_ID
         | ErrorCode::GROUP_MAX_SIZE_REACHED => code::ILLEGAL_STATE,
         ErrorCode::INVALID_TOPIC_EXCEPTION
         | ErrorCode::INVALID_GROUP_ID

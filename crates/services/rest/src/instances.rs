@@ -68,16 +68,17 @@ type Key = (Identity, String, String);
     expecting = "an object with the settings of a consumer"
 )]
 struct Settings {
-    #[serde(alias = "id")]
+    /// Takes precedence over `name`.
+    id: Option<String>,
     name: Option<String>,
     format: Option<Format>,
     #[serde(rename = "auto.offset.reset")]
     reset: Option<Reset>,
     #[serde(rename = "auto.commit.enable", alias = "enable.auto.commit")]
     auto_commit: Option<Lenient<bool>>,
-    #[serde(rename = "fetch.min.bytes")]
+    #[serde(rename = "fetch.min.bytes", alias = "responseMinBytes")]
     min_bytes: Option<Lenient<i32>>,
-    #[serde(rename = "consumer.request.timeout.ms")]
+    #[serde(rename = "consumer.request.timeout.ms", alias = "requestWaitMs")]
     timeout_ms: Option<Lenient<i64>>,
     #[serde(rename = "isolation.level")]
     isolation: Option<IsolationLevel>,
@@ -116,7 +117,11 @@ pub(crate) struct Instances(Mutex<BTreeMap<Key, (Arc<Instance>, Claim)>>);
 
 pub(crate) async fn create(call: &Call<'_>, group: String, upload: Upload) -> Result<Response> {
     let mut settings: Settings = call.body(upload, code::CONSUMER_SETTING).await?;
-    let name = settings.name.take().map_or_else(random_name, Ok)?;
+    let name = settings
+        .id
+        .take()
+        .or_else(|| settings.name.take())
+        .map_or_else(random_name, Ok)?;
     for name in [&group, &name] {
         if matches!(&**name, "" | "." | "..")
             || name.len() > MAX_NAME_BYTES
@@ -185,7 +190,7 @@ impl Settings {
             heartbeat_interval: HEARTBEAT_INTERVAL,
             ..read::consumer_config(self.isolation.unwrap_or_default())
         };
-        let mut connector = call.caller.connector();
+        let mut connector = call.caller.readers.clone();
         if let Some(Lenient(millis)) = self.metadata_age_ms {
             connector.config.metadata_max_age = Duration::from_millis(millis.into()).max(TICK);
         }
@@ -195,10 +200,10 @@ impl Settings {
         };
         let (format, isolation) = (self.format.unwrap_or_default(), config.isolation);
         let starts_at_latest = config.auto_offset_reset == AutoOffsetReset::Latest;
-        let renderer = Renderer::new(&call.caller, format, false)?;
+        let renderer = Renderer::new(call, format)?;
         let reader = Reader::new(
             Consumer::new(connector, config),
-            Feed::new(&call.shared.limits),
+            Feed::new(call)?,
             renderer,
             commits,
             isolation,
@@ -311,6 +316,7 @@ async fn attend(shared: Weak<Shared>, instance: Weak<Instance>) {
             drop(reader);
             return shared.instances.close(&instance).await;
         }
+        reader.give_way(&shared.limits);
         reader.attend().await;
     }
 }

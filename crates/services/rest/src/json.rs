@@ -4,7 +4,8 @@ mod compact;
 
 use std::{fmt, marker::PhantomData, str::FromStr};
 
-pub(crate) use compact::{compact, compact_key};
+pub(crate) use compact::compact;
+use jiff::Timestamp;
 use serde::{
     Deserialize, Deserializer,
     de::{Error, SeqAccess, Visitor},
@@ -83,25 +84,77 @@ impl<'de, T: Deserialize<'de>, const MAX: usize> Visitor<'de> for Items<T, MAX> 
     }
 }
 
-/// A point in time: text in RFC 3339, or milliseconds since 1970.
+/// A point in time, in milliseconds since 1970. It is read from text in RFC 3339, or from a number.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Time(pub(crate) i64);
 
-impl<'de> Deserialize<'de> for Time {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> std::result::Result<Self, D::Error> {
-        let text = <&serde_json::value::RawValue>::deserialize(deserializer)?.get();
-        let time = match serde_json::from_str::<String>(text) {
-            Ok(text) => text.parse().ok(),
-            Err(_) => text
+/// A smaller number is in seconds, as for Confluent's proxy, and any other in milliseconds. The limit is in the year 5138 as seconds, and
+/// in 1973 as milliseconds.
+const MAX_SECONDS: i64 = 100_000_000_000;
+
+impl FromStr for Time {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> std::result::Result<Self, Self::Err> {
+        let (whole, fraction) = text.split_once('.').unwrap_or((text, "0"));
+        let is_number = whole
+            .bytes()
+            .chain(fraction.bytes())
+            .all(|it| it.is_ascii_digit());
+        let time = match whole.parse::<i64>().ok().filter(|_| is_number) {
+            Some(..MAX_SECONDS) => format!("{whole}{fraction:0<3.3}")
                 .parse()
                 .ok()
-                .and_then(|it| jiff::Timestamp::from_millisecond(it).ok()),
+                .and_then(|it| Timestamp::from_millisecond(it).ok()),
+            Some(millis) => Timestamp::from_millisecond(millis).ok(),
+            None => text.parse().ok(),
         };
-        let millis = time
-            .map(jiff::Timestamp::as_millisecond)
-            .filter(|it| *it >= 0);
-        let expected =
-            "expected a time from 1970 on, such as \"2026-01-31T12:00:00Z\", or its milliseconds";
-        millis.map(Self).ok_or_else(|| D::Error::custom(expected))
+        let millis = time.map(Timestamp::as_millisecond).filter(|it| *it >= 0);
+        millis.map(Self).ok_or("expected a time from 1970 on, such as \"2026-01-31T12:00:00Z\", or its seconds or milliseconds")
+    }
+}
+
+impl<'de> Deserialize<'de> for Time {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> std::result::Result<Self, D::Error> {
+        let raw = <&serde_json::value::RawValue>::deserialize(deserializer)?.get();
+        let text = serde_json::from_str::<String>(raw);
+        text.as_deref()
+            .unwrap_or(raw)
+            .parse()
+            .map_err(D::Error::custom)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_is_text_or_seconds_or_milliseconds() {
+        let read = |json: &str| serde_json::from_str::<Time>(json).ok().map(|it| it.0);
+        for json in [
+            r#""2027-01-08T13:40:31.5Z""#,
+            "1799415631.5",
+            "1799415631.500000000",
+            r#""1799415631.5""#,
+            "1799415631500",
+        ] {
+            assert_eq!(read(json), Some(1_799_415_631_500), "{json}");
+        }
+        assert_eq!(
+            ["0", "1799415631"].map(read),
+            [Some(0), Some(1_799_415_631_000)]
+        );
+        for json in [
+            "-1",
+            "-0.5",
+            "1799415631500000",
+            r#""2027-01-08""#,
+            r#""2027-01-08T13:40:31""#,
+            "true",
+            r#""""#,
+        ] {
+            assert_eq!(read(json), None, "{json}");
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! A REST proxy: producing and consuming over HTTP, for Ottla or Apache Kafka.
 //!
-//! A [`Proxy`] serves version 2 of the API of Confluent's REST Proxy, version 3 for producing, reads by offset, and server-sent
-//! events. It is only a client of the cluster, which a [`Remote`] describes. `openapi.yaml` describes the API.
+//! A [`Proxy`] serves version 2 of the API of Confluent's REST Proxy, version 3 for producing, reads by offset, server-sent
+//! events and webhooks. It is only a client of the cluster, which a [`Remote`] describes. `openapi.yaml` describes the API.
 //!
 //! ```no_run
 //! use ottla_client::{ClientConfig, Connector};
@@ -21,7 +21,8 @@
 //! - H2 A reader never gets past a record that it was not given. A record that cannot be decoded ends the response.
 //! - H3 An automatic commit covers only responses that were completely written. A response that was not is read again.
 //!   With explicit commits, each read first returns the records that no commit has covered.
-//! - H4 Bodies, instances, streams and buffered bytes are limited, and no login gets more than a quarter of a limit.
+//! - H4 Bodies, instances, streams and buffered bytes are limited, and no login gets more than a quarter of a limit. A reader that is
+//!   not read from gives its fetched records up when memory is scarce.
 
 mod backend;
 mod call;

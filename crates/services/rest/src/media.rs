@@ -90,6 +90,40 @@ impl TryFrom<String> for Format {
     }
 }
 
+/// The parameter `notation`: the form of decimals, times and other values of Avro and Protobuf that JSON lacks.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(try_from = "String")]
+pub(crate) struct Notation(pub(crate) schemas::Notation);
+
+impl Default for Notation {
+    fn default() -> Self {
+        Self(schemas::Notation::guarded())
+    }
+}
+
+impl TryFrom<String> for Notation {
+    type Error = &'static str;
+
+    fn try_from(name: String) -> std::result::Result<Self, Self::Error> {
+        schemas::Notation::named(&name)
+            .map(Self)
+            .ok_or("the notations are readable, plain and standard")
+    }
+}
+
+/// Fails for a compressed body, which would otherwise be stored as it is, or be called invalid.
+pub(crate) fn check_encoding(headers: &HeaderMap) -> Result<()> {
+    match headers.get(header::CONTENT_ENCODING) {
+        Some(it) if !it.is_empty() && !it.as_bytes().eq_ignore_ascii_case(b"identity") => {
+            Err(refusal!(
+                MEDIA_TYPE,
+                "The body has a Content-Encoding. Send it without compression"
+            ))
+        }
+        _ => Ok(()),
+    }
+}
+
 /// The Content-Type header in lower case, without its parameters.
 pub(crate) fn content_type(headers: &HeaderMap) -> Option<String> {
     let value = headers.get(header::CONTENT_TYPE)?;
@@ -130,8 +164,10 @@ impl Accept {
     /// Fails unless the client accepts JSON.
     pub(crate) fn check_json(&self) -> Result<()> {
         let allows = |range: &String| {
-            matches!(&**range, "*/*" | "application/*" | "*/json" | JSON)
-                || vendor_format(range).is_some()
+            matches!(
+                &**range,
+                "*/*" | "application/*" | "application/*+json" | "*/json" | JSON
+            ) || vendor_format(range).is_some()
         };
         match self.0.is_empty() || self.0.iter().any(allows) {
             true => Ok(()),

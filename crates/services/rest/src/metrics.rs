@@ -51,5 +51,11 @@ impl Metrics {
             scrape.add(&rest::USED, &[resource], pool.used());
             scrape.add(&rest::LIMIT, &[resource], pool.limit);
         }
+        scrape.add(&rest::USED, &["fetched_bytes"], limits.fetched_bytes.used());
+        scrape.add(
+            &rest::LIMIT,
+            &["fetched_bytes"],
+            limits.fetched_bytes.limit(),
+        );
     }
 }

@@ -172,9 +172,10 @@ async fn handle(
 }
 
 async fn dispatch(call: &Call<'_>, route: Route, upload: Upload) -> Result<Response> {
-    if !matches!(route, Route::Events(..)) {
+    if !matches!(route, Route::Events(..) | Route::Webhook(_)) {
         call.accept.check_json()?;
     }
+    media::check_encoding(&call.head.headers)?;
     if !route.takes_query() && call.head.uri.query().is_some_and(|it| !it.is_empty()) {
         return Err(refusal!(BAD_REQUEST, "This path takes no parameters"));
     }
@@ -192,11 +193,12 @@ async fn dispatch(call: &Call<'_>, route: Route, upload: Upload) -> Result<Respo
                 produce::v3::check(call, &cluster).await?;
                 match is_batch {
                     true => produce::v3::batch(call, &topic, upload).await,
-                    false => produce::stream::produce(call, topic, upload).await,
+                    false => produce::stream::produce(call, &topic, upload).await,
                 }
             })
             .await
         }
+        Route::Webhook(topic) => Box::pin(produce::webhook::receive(call, &topic, upload)).await,
         Route::Metadata(question) => Box::pin(topics::answers::answer(call, question)).await,
         Route::Range(topic, partition) => {
             Box::pin(read::range::read(call, &topic, partition)).await
@@ -253,7 +255,12 @@ fn add_headers(response: &mut Response, head: &Parts, accept: &Accept) {
         .get(header::CONTENT_TYPE)
         .is_some_and(|it| it.as_bytes().ends_with(b"+json"));
     let mut set = |name, value| headers.insert(name, HeaderValue::from_static(value));
-    if is_vendor_type && (head.uri.path().starts_with("/v3/") || accept.wants_plain_json()) {
+    let path = head.uri.path();
+    if is_vendor_type
+        && (path.starts_with("/v3/")
+            || path.matches('/').count() > 2 && path.ends_with("/webhook")
+            || accept.wants_plain_json())
+    {
         set(header::CONTENT_TYPE, media::JSON);
     }
     if status == StatusCode::UNAUTHORIZED {

@@ -1,6 +1,6 @@
 //! The responses of the API.
 
-use std::convert::Infallible;
+use std::{convert::Infallible, io};
 
 use axum::{
     body::Body,
@@ -8,7 +8,7 @@ use axum::{
     response::Response,
 };
 use bytes::Bytes;
-use futures_util::{Stream, StreamExt, stream};
+use futures_util::{Stream, stream};
 use serde_json::Value;
 
 use crate::{error::Refusal, limits::Claim, media};
@@ -60,15 +60,12 @@ pub(crate) fn text(media_type: &'static str, text: String, claim: Option<Claim>)
     response
 }
 
-/// A response whose body is produced while the client reads it.
+/// A response whose body is produced while the client reads it. An error breaks the connection off.
 pub(crate) fn stream(
     media_type: &'static str,
-    chunks: impl Stream<Item = String> + Send + 'static,
+    pieces: impl Stream<Item = io::Result<Bytes>> + Send + 'static,
 ) -> Response {
-    let mut response = with_type(
-        media_type,
-        Body::from_stream(chunks.flat_map(|it| pieces(it, None))),
-    );
+    let mut response = with_type(media_type, Body::from_stream(pieces));
     // Without this header, nginx holds the chunks back.
     response
         .headers_mut()

@@ -17,6 +17,7 @@ pub(crate) enum Route {
         topic: String,
         is_batch: bool,
     },
+    Webhook(String),
     Range(String, i32),
     Events(String, Option<i32>),
     CreateInstance(String),
@@ -60,7 +61,13 @@ pub(crate) enum Action {
 impl Route {
     /// The route of a request. A final slash makes no difference.
     pub(crate) fn of(method: &Method, path: &str) -> Result<Self> {
-        Self::find(method.as_str(), path).ok_or_else(|| match allowed_methods(path) {
+        // Other reads wait for records, or move an instance.
+        let is_harmless = |it: &Self| matches!(it, Self::Root | Self::OpenApi | Self::Metadata(_));
+        let found = match *method {
+            Method::HEAD => Self::find("GET", path).filter(is_harmless),
+            _ => Self::find(method.as_str(), path),
+        };
+        found.ok_or_else(|| match allowed_methods(path) {
             allowed if allowed.is_empty() => refusal!(
                 NOT_FOUND,
                 "There is no such path. /openapi.yaml lists the paths"
@@ -86,7 +93,7 @@ impl Route {
         let decoded: Vec<_> = segments.collect::<Option<_>>()?;
         let segments: Vec<&str> = decoded.iter().map(|it| &**it).collect();
         Some(match (method, &segments[..]) {
-            ("GET" | "HEAD", []) => Self::Root,
+            ("GET", []) => Self::Root,
             ("GET", ["openapi.yaml"]) => Self::OpenApi,
             ("GET", ["brokers"]) => Self::Metadata(Metadata::Brokers),
             ("GET", ["topics"]) => Self::Metadata(Metadata::Topics),
@@ -122,6 +129,7 @@ impl Route {
         Some(match (method, rest) {
             ("GET", []) => Self::Metadata(Metadata::Topic(topic)),
             ("POST", []) => Self::Produce(topic, None),
+            ("POST", ["webhook"]) => Self::Webhook(topic),
             ("GET", ["events"]) => Self::Events(topic, None),
             ("GET", ["partitions"]) => Self::Metadata(Metadata::Partitions(topic)),
             (_, ["partitions", index, rest @ ..]) => match (method, index.parse().ok()?, rest) {
@@ -141,7 +149,7 @@ impl Route {
         match self {
             Self::Root | Self::OpenApi => "other",
             Self::Metadata(_) => "metadata",
-            Self::Produce(..) | Self::ProduceV3 { .. } => "produce",
+            Self::Produce(..) | Self::ProduceV3 { .. } | Self::Webhook(_) => "produce",
             Self::Range(..)
             | Self::Instance {
                 action: Action::Records,
@@ -156,7 +164,10 @@ impl Route {
     pub(crate) const fn takes_query(&self) -> bool {
         matches!(
             self,
-            Self::Range(..)
+            Self::Produce(..)
+                | Self::ProduceV3 { .. }
+                | Self::Webhook(_)
+                | Self::Range(..)
                 | Self::Events(..)
                 | Self::Instance {
                     action: Action::Records | Action::Commit,
@@ -202,7 +213,7 @@ mod tests {
     fn the_openapi_file_has_the_methods_of_each_of_its_paths() {
         let paths = crate::proxy::OPENAPI.split("\ncomponents:").next().unwrap();
         let paths: Vec<_> = paths.split("\n  /").skip(1).collect();
-        assert_eq!(paths.len(), 24);
+        assert_eq!(paths.len(), 25);
         for text in paths {
             let path = format!("/{}", text.lines().next().unwrap().trim_end_matches(':'));
             let mut methods = vec!["GET", "POST", "DELETE"];

@@ -5,11 +5,12 @@ pub(crate) mod answers;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_client::{
-    Admin, ClientError, ErrorCode, Isolation, Reply, TopicPartition, Uuid,
+    Admin, ClientError, ClusterMetadata, ErrorCode, Isolation, PartitionMetadata, Reply,
+    TopicMetadata, TopicPartition,
     admin::OffsetQuery,
+    protocol::ApiKey,
     protocol::messages::{
         MetadataRequest, MetadataResponse, metadata_request::MetadataRequestTopic,
-        metadata_response::MetadataResponseTopic,
     },
     relay::Retries,
 };
@@ -39,47 +40,25 @@ pub(crate) type Counts = BTreeMap<Arc<str>, usize>;
 #[derive(Debug)]
 pub(crate) struct Topic {
     pub(crate) name: Arc<str>,
-    pub(crate) id: Uuid,
-    /// Ordered by index, from 0.
-    pub(crate) partitions: Vec<Partition>,
+    pub(crate) metadata: TopicMetadata,
     /// The indexes of the partitions that have a leader.
     pub(crate) available: Vec<i32>,
 }
 
-#[derive(Debug)]
-pub(crate) struct Partition {
-    pub(crate) index: i32,
-    leader: i32,
-    replicas: Vec<i32>,
-    in_sync: Vec<i32>,
-}
-
 impl Topic {
-    fn of(name: &str, described: MetadataResponseTopic<'_>) -> Self {
-        let partitions = described.partitions.into_iter().map(|it| Partition {
-            index: it.partition_index,
-            leader: it.leader_id,
-            replicas: it.replica_nodes,
-            in_sync: it.isr_nodes,
-        });
-        let mut partitions = Vec::from_iter(partitions);
-        partitions.sort_by_key(|it| it.index);
+    fn of(name: Arc<str>, metadata: TopicMetadata) -> Self {
+        let led = metadata.partitions.iter().filter(|it| it.leader >= 0);
         Self {
-            name: name.into(),
-            id: described.topic_id,
-            available: partitions
-                .iter()
-                .filter(|it| it.leader >= 0)
-                .map(|it| it.index)
-                .collect(),
-            partitions,
+            name,
+            available: led.map(|it| it.index).collect(),
+            metadata,
         }
     }
 
-    pub(crate) fn partition(&self, index: i32) -> Result<&Partition> {
+    pub(crate) fn partition(&self, index: i32) -> Result<&PartitionMetadata> {
         let found = usize::try_from(index)
             .ok()
-            .and_then(|it| self.partitions.get(it));
+            .and_then(|it| self.metadata.partitions.get(it));
         found.ok_or_else(|| {
             refusal!(
                 NO_PARTITION,
@@ -166,6 +145,11 @@ impl Topics {
         Ok(self.remember(self.request(name, Missing::Create).await?))
     }
 
+    /// Makes the next producer ask for the state of a topic.
+    pub(crate) fn forget(&self, name: &str) {
+        self.cached.lock().remove(name);
+    }
+
     fn remember(&self, topic: Topic) -> Arc<Topic> {
         let topic = Arc::new(topic);
         let mut cached = self.cached.lock();
@@ -220,12 +204,13 @@ impl Topics {
                 ..MetadataRequestTopic::default()
             }))
         });
-        let request = MetadataRequest {
+        let mut request = MetadataRequest {
             topics,
             allow_auto_topic_creation: missing == Missing::Create,
             ..MetadataRequest::default()
         };
         let connection = self.admin.cluster().any(deadline, "metadata").await?;
+        TopicMetadata::ask_for_partitioner(&mut request, connection.version_of(ApiKey::METADATA)?);
         connection.call(&request).await
     }
 
@@ -236,9 +221,9 @@ impl Topics {
         deadline: Instant,
     ) -> std::result::Result<Topic, ClientError> {
         let reply = self.metadata(Some(vec![name]), missing, deadline).await?;
-        let described = reply.decode(MetadataResponse::decode)?.topics.pop();
-        let described = described.ok_or(ClientError::Disconnected)?;
-        ClientError::check(described.error_code, None)?;
+        let mut found = ClusterMetadata::of(&reply.decode(MetadataResponse::decode)?).topics;
+        let (name, described) = found.pop_first().ok_or(ClientError::Disconnected)?;
+        ClientError::check(described.error, None)?;
         if described.partitions.is_empty() {
             return Err(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE));
         }
@@ -271,6 +256,25 @@ impl Topics {
             }
         }
         Ok(offsets)
+    }
+
+    /// The largest timestamp in `partitions`, or 0 if they have no records.
+    pub(crate) async fn newest_time(&self, partitions: Vec<TopicPartition>) -> Result<i64> {
+        let queries = Vec::from_iter(
+            partitions
+                .into_iter()
+                .map(|it| (it, OffsetQuery::MaxTimestamp)),
+        );
+        let mut newest = 0;
+        for (partition, found) in self
+            .admin
+            .partition_offsets(&queries, Isolation::ReadUncommitted)
+            .await
+        {
+            let found = found.map_err(|error| Refusal::from(error).during(&partition))?;
+            newest = newest.max(found.and_then(|it| it.timestamp).unwrap_or(0));
+        }
+        Ok(newest)
     }
 
     /// Like [`Self::offsets`], for one partition.

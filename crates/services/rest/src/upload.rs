@@ -8,6 +8,7 @@ use axum::{
 };
 use bytes::Bytes;
 use futures_util::StreamExt;
+use ottla_types::Saturate;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::{
@@ -73,7 +74,7 @@ impl Upload {
         })?
     }
 
-    /// The whole body. `claim` grows as the bytes arrive, so a slow client holds only what it has sent.
+    /// The whole body. `claim` grows as the bytes arrive, so a slow client holds at most twice what it has sent.
     pub(crate) async fn bytes(&mut self, limit: usize, claim: &mut Claim) -> Result<Vec<u8>> {
         let too_large = || refusal!(TOO_LARGE, "The body exceeds the limit of {limit} bytes");
         if self.length.is_some() && !self.fits(limit) {
@@ -84,7 +85,14 @@ impl Upload {
             if chunk.len() > limit - body.len() {
                 return Err(too_large());
             }
-            claim.grow(chunk.len())?;
+            if chunk.len() > body.capacity() - body.len() {
+                let most = self.length.map_or(limit, Saturate::saturate);
+                let size = (2 * body.capacity())
+                    .min(most)
+                    .max(body.len() + chunk.len());
+                claim.grow(size - body.capacity())?;
+                body.reserve_exact(size - body.len());
+            }
             body.extend_from_slice(&chunk);
         }
         Ok(body)

@@ -4,6 +4,7 @@ use std::io::Read as _;
 
 use ottla_client::{ClientConfig, ProduceRecord, Producer, ProducerConfig, TransactionConfig};
 use ottla_test_wait as wait;
+use ottla_types::text::utc;
 use serde_json::{Value, json};
 
 use super::{
@@ -113,7 +114,7 @@ fn aborted_records_are_returned_only_on_request() {
             &format!("GET /topics/t/events?from=earliest{parameter}"),
             "",
         );
-        let event = std::iter::from_fn(|| events.until("\n\n")).find(|it| it.contains("data: "));
+        let event = std::iter::from_fn(|| events.until("\n\n")).find(|it| it.starts_with("data: "));
         assert!(event.unwrap().contains(&format!(r#""offset":{first}"#)));
         let instance = create(&site, group, "a", setting);
         site.ok(
@@ -170,9 +171,8 @@ fn check_events(site: &Site) {
             .unwrap_or_default()
             .to_owned()
     };
-    // Events without data only carry the position.
     let next = |events: &mut Reply| {
-        std::iter::from_fn(|| events.until("\n\n")).find(|it| it.contains("data: "))
+        std::iter::from_fn(|| events.until("\n\n")).find(|it| !it.contains("event: position"))
     };
     let request = "GET /topics/t/events?format=json&from=earliest";
     let first = next(&mut site.open(request, "")).unwrap();
@@ -190,6 +190,8 @@ fn check_events(site: &Site) {
         .open("GET /topics/other/events", "")
         .until("\n\n")
         .unwrap();
+    // Firefox forgets the id of an event without data.
+    assert_eq!(field(&start, "data: "), "{}");
     let resuming = site.with(&format!("Last-Event-ID: {}", field(&start, "id: ")));
     fill(site, "other");
     assert!(
@@ -198,6 +200,17 @@ fn check_events(site: &Site) {
             .contains(r#""offset":5"#)
     );
     resuming.fails(40903, request, "");
+
+    let records = site.ok("GET /topics/other/partitions/0/records?offset=5", "");
+    let time = records[0]["timestamp"].as_i64().unwrap();
+    let first_since = |time| {
+        let request = format!("GET /topics/other/events?from={}", utc(time));
+        let event = next(&mut site.open(&request, "")).unwrap();
+        field(&event, "data: ").parse::<Value>().unwrap()
+    };
+    assert_eq!(first_since(0)["offset"], 0);
+    assert_eq!(first_since(time)["timestamp"], time);
+    site.fails(400, "GET /topics/other/events?from=1799415631", "");
 }
 
 fn check_undecodable_record(site: &Site) {
@@ -258,7 +271,7 @@ fn check_lost_response(site: &Site, group: &str, settings: &str) {
 fn check_rebalance(site: &Site) {
     let instances = [
         ("a", r#"{"topics":["t"]}"#),
-        ("b", r#"{"topic_pattern":"oth.*"}"#),
+        ("b", r#"{"topic_pattern":"o(?!ld)[\\w-.]{1,249}"}"#),
     ]
     .map(|(name, subscription)| {
         let instance = create(site, "shared", name, "");
@@ -272,6 +285,12 @@ fn check_rebalance(site: &Site) {
         json!({"topics": ["other"]})
     );
     site.fails(40902, "POST /consumers/shared", r#"{"name":"a"}"#);
+    for (body, name) in [
+        (r#"{"id":null,"name":"c"}"#, "c"),
+        (r#"{"id":"d","name":"e","requestWaitMs":1}"#, "d"),
+    ] {
+        assert_eq!(site.ok("POST /consumers/shared", body)["instance_id"], name);
+    }
     site.fails(42204, "POST /consumers/shared", r#"{"max.poll.records":1}"#);
 }
 
@@ -304,6 +323,45 @@ fn check_explicit_commits(site: &Site) {
     assert_eq!(read(site, &instance, "&max_bytes=2"), json!([2, 3]));
     commit(&offset_in("t", 3));
     assert_eq!(read(site, &instance, ""), json!([4]));
+}
+
+#[test]
+fn a_commit_counts_although_the_group_has_rebalanced_since_its_read() {
+    let (_server, site) = start(&["num.partitions=2"]);
+    let write = |partition| {
+        site.format("json").ok(
+            "POST /topics/t",
+            &json!({"records": [{"partition": partition, "value": 1}]}).to_string(),
+        )
+    };
+    let assigned = |instance: &str| {
+        site.ok(&format!("GET {instance}/assignments"), "")["partitions"]
+            .as_array()
+            .unwrap()
+            .len()
+    };
+    for partition in [0, 0, 1, 1] {
+        write(partition);
+    }
+    let instances = ["a", "b"].map(|name| subscriber(&site, "g", name, "earliest", "t"));
+    wait::until("each instance has a partition", || {
+        instances.iter().all(|it| assigned(it) == 1)
+    });
+    // Both have looked up their positions before this commit of an earlier owner arrives.
+    let offsets =
+        [0, 1].map(|partition| json!({"topic": "t", "partition": partition, "offset": 1}));
+    site.ok(
+        &format!("POST {}/offsets", instances[0]),
+        &json!({"offsets": offsets}).to_string(),
+    );
+    for partition in [0, 1] {
+        write(partition);
+    }
+    for instance in &instances {
+        // The instance has read nothing, so this must not undo the commit.
+        site.ok(&format!("POST {instance}/offsets"), "");
+        assert_eq!(read(&site, instance, ""), json!([2]));
+    }
 }
 
 fn check_latest(site: &Site) {

@@ -14,8 +14,8 @@ declare! {
     CONSUMED: Counter [] = Ottla "ottla_rest_consumed_records_total";
     /// Responses of consumer instances whose records were read again, because the response had failed or was not committed.
     REWINDS: Counter [] = Ottla "ottla_rest_rewinds_total";
-    /// Use of a limited resource: `instances`, `streams`, `request_bytes` or `response_bytes`.
+    /// Use of a limited resource: `instances`, `streams`, `request_bytes`, `response_bytes` or `fetched_bytes`.
     USED: Gauge ["resource"] = Ottla "ottla_rest_resource_used";
-    /// Limit of the resource. Requests beyond it get status 429.
+    /// Limit of the resource. Requests beyond it get status 429, but readers wait for `fetched_bytes`.
     LIMIT: Gauge ["resource"] = Ottla "ottla_rest_resource_limit";
 }

@@ -11,9 +11,9 @@ use ottla_client::{
     ClientError, Consumer, ConsumerEvent, ErrorCode, Isolation, OffsetAndMetadata, Subscription,
     TopicPartition,
 };
+use ottla_config::patterns::Patterns;
 use ottla_http::receipt::Receipt;
 use ottla_types::text::Quoted;
-use regex::Regex;
 use tokio::time::{Instant, sleep};
 use tracing::{debug, warn};
 
@@ -21,6 +21,7 @@ use super::{delivery::Unconfirmed, starts::Starts};
 use crate::{
     backend::CALL_TIMEOUT,
     error::{Refusal, Result, code, refusal},
+    limits::Limits,
     read::{Feed, Page, Renderer},
     topics::{BACKOFF, Counts},
 };
@@ -29,6 +30,8 @@ use crate::{
 const STEP: Duration = Duration::from_millis(100);
 /// The time for which a subscription waits for its partitions. It exceeds the default of `group.initial.rebalance.delay.ms`.
 const JOIN_TIME: Duration = Duration::from_secs(5);
+/// The time after a response for which a rebalance waits for the explicit commit. Otherwise the next owner would repeat its records.
+const COMMIT_PATIENCE: Duration = Duration::from_secs(10);
 const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause of the instance's task after an error, so that it does not flood the audit log.
 const ERROR_PAUSE: Duration = Duration::from_secs(5);
@@ -49,7 +52,7 @@ pub(super) enum Commits {
 #[derive(Clone, Debug)]
 pub(super) enum Source {
     Topics(Vec<Arc<str>>),
-    Pattern(Regex),
+    Pattern(Patterns),
     /// The partitions, in order.
     Assigned(Vec<TopicPartition>),
 }
@@ -117,10 +120,10 @@ impl Reader {
         self.starts.counts = counts;
         match source.clone() {
             Source::Topics(topics) => self.consumer.subscribe(Subscription::Topics(topics)),
-            Source::Pattern(regex) => {
+            Source::Pattern(pattern) => {
                 self.consumer
                     .subscribe(Subscription::Matching(Arc::new(move |it| {
-                        regex.is_match(it)
+                        pattern.matches(it)
                     })))
             }
             Source::Assigned(partitions) => {
@@ -169,6 +172,15 @@ impl Reader {
         if self.source.take().is_none() {
             return;
         }
+        // A rebalance may have waited for the client's commit. The member that has joined must still begin at this one's starts.
+        if self.awaits_commit()
+            && let Err(error) = self.follow_group(STEP).await
+        {
+            debug!(
+                "An instance of group {} has an error: {error}",
+                self.group()
+            );
+        }
         self.give_up(&Vec::from_iter(self.consumer.assignment().cloned()))
             .await;
         self.consumer.assign([]);
@@ -182,9 +194,29 @@ impl Reader {
         }
     }
 
+    /// Drops the records that were fetched ahead, if other readers need their memory (H4).
+    pub(super) fn give_way(&mut self, limits: &Limits) {
+        if !self.feed.is_memory_scarce(limits) {
+            return;
+        }
+        for (partition, offset) in self.feed.first_offsets() {
+            self.consumer
+                .seek_in(partition, offset, self.starts.topic_id(partition));
+        }
+        self.feed.clear();
+        self.consumer.discard_prefetched();
+    }
+
+    /// Whether a rebalance has to wait for the explicit commit of the last response.
+    fn awaits_commit(&self) -> bool {
+        self.commits == Commits::Explicit
+            && (self.unconfirmed.as_ref())
+                .is_some_and(|it| !it.offsets.is_empty() && it.created.elapsed() < COMMIT_PATIENCE)
+    }
+
     /// Takes part in the group between requests, and commits if that is due.
     pub(super) async fn attend(&mut self) {
-        if self.source.is_none() || Instant::now() < self.paused_until {
+        if self.source.is_none() || self.awaits_commit() || Instant::now() < self.paused_until {
             return;
         }
         if Instant::now() >= self.commit_due {
@@ -351,10 +383,10 @@ impl Reader {
             let left = wait.deadline.saturating_duration_since(Instant::now());
             match self.consumer.poll_event(left.min(STEP)).await {
                 Ok(ConsumerEvent::Records(fetched)) => {
-                    for batches in &fetched {
-                        self.starts.note_fetch(&self.consumer, batches);
+                    match self.starts.admit(&mut self.consumer, fetched).await {
+                        Ok(fetched) => self.feed.extend(fetched),
+                        Err(error) => page.end_with(error.into())?,
                     }
-                    self.feed.extend(fetched);
                 }
                 Ok(event @ ConsumerEvent::Assigned(_)) => self.follow(&event).await,
                 Ok(event) => {
@@ -428,10 +460,15 @@ impl Reader {
             Some(named) => self.confirm_up_to(named),
         }
         let named = offsets.clone().unwrap_or_default();
-        let (offsets, deadline) = (
-            offsets.unwrap_or_else(|| self.positions()),
-            Instant::now() + CALL_TIMEOUT,
-        );
+        let deadline = Instant::now() + CALL_TIMEOUT;
+        let offsets = match offsets {
+            Some(named) => named,
+            None => {
+                self.starts
+                    .current(&self.consumer, self.positions())
+                    .await?
+            }
+        };
         let is_member = matches!(self.source, Some(Source::Topics(_) | Source::Pattern(_)));
         loop {
             self.starts.check_commit(&self.consumer, &named)?;
@@ -444,6 +481,12 @@ impl Reader {
                 Err(error) if is_rebalancing(&error) && !is_member => {
                     return Err(Refusal::from(error)
                         .during("Only members can commit while the group has any"));
+                }
+                Err(error) if error.code() == Some(ErrorCode::UNKNOWN_TOPIC_ID) => {
+                    return Err(refusal!(
+                        ILLEGAL_STATE,
+                        "A topic was deleted since the last read. Read again before you commit"
+                    ));
                 }
                 stored => return Ok(stored?),
             }
@@ -465,7 +508,11 @@ impl Reader {
         let offsets = self.positions();
         let mut pause = COMMIT_INTERVAL;
         if offsets != self.auto_committed.0 {
-            match self.store(&offsets).await {
+            let stored = match self.starts.current(&self.consumer, offsets.clone()).await {
+                Ok(current) => self.store(&current).await,
+                Err(error) => Err(error),
+            };
+            match stored {
                 Ok(()) => self.auto_committed = (offsets, false),
                 Err(error) => {
                     pause = ERROR_PAUSE;

@@ -10,7 +10,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use ottla_client::{OffsetAndMetadata, TopicPartition, admin::OffsetQuery};
-use regex::{Regex, RegexBuilder};
+use ottla_config::patterns::Patterns;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::Instant;
@@ -23,6 +23,7 @@ use crate::{
     call::Call,
     error::{Refusal, Result, code, refusal},
     json::{Lenient, List, Time},
+    media::Notation,
     read::{self, Page},
     response,
     route::Action,
@@ -34,7 +35,7 @@ use crate::{
 const MAX_ITEMS: usize = 10_000;
 const MAX_PATTERN_BYTES: usize = 4096;
 /// The size of a compiled pattern.
-const MAX_REGEX_BYTES: usize = 1 << 20;
+const MAX_REGEX_BYTES: usize = 256 << 10;
 
 #[derive(Deserialize)]
 #[serde(
@@ -109,6 +110,8 @@ struct ReadParameters {
     max_bytes: Option<i64>,
     #[serde(default)]
     headers: bool,
+    #[serde(default)]
+    notation: Notation,
 }
 
 #[derive(Deserialize)]
@@ -192,7 +195,9 @@ async fn records(call: &Call<'_>, instance: &Arc<Instance>) -> Result<Response> 
     };
     let read = instance.run(async move |mut reader| {
         shared.metrics.rewinds.add(reader.settle().await.into());
-        reader.renderer.has_headers = parameters.headers;
+        reader
+            .renderer
+            .configure(parameters.headers, parameters.notation);
         let receipt = reader.read(&mut page, wait).await?;
         Ok((page, receipt))
     });
@@ -227,10 +232,10 @@ async fn subscription(call: &Call<'_>, instance: &Instance) -> Result<Value> {
         .await?
     {
         Some(Source::Topics(topics)) => topics.iter().map(|it| &**it).collect(),
-        Some(Source::Pattern(regex)) => {
+        Some(Source::Pattern(pattern)) => {
             let listed = call.caller.admin.list_topics().await?.into_iter();
             listed
-                .filter(|it| !it.is_internal && regex.is_match(&it.name))
+                .filter(|it| !it.is_internal && pattern.matches(&it.name))
                 .map(|it| it.name)
                 .collect()
         }
@@ -334,17 +339,15 @@ impl Subscription {
 }
 
 /// An expression that matches the names which `pattern` matches as a whole.
-fn whole_names(pattern: &str) -> Result<Regex> {
+fn whole_names(pattern: &str) -> Result<Patterns> {
     if pattern.len() > MAX_PATTERN_BYTES {
         return Err(refusal!(
             INVALID,
             "topic_pattern exceeds {MAX_PATTERN_BYTES} bytes"
         ));
     }
-    let build = |text: &str| RegexBuilder::new(text).size_limit(MAX_REGEX_BYTES).build();
-    // The pattern must be valid alone, or its parentheses could close the group around it.
-    let regex = build(pattern).and_then(|_| build(&format!("^(?:{pattern})$")));
-    regex.map_err(|error| refusal!(INVALID, "topic_pattern is invalid: {error}"))
+    Patterns::single(pattern, MAX_REGEX_BYTES)
+        .map_err(|reason| refusal!(INVALID, "topic_pattern is invalid: {reason}"))
 }
 
 impl Commit {

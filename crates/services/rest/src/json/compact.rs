@@ -1,8 +1,6 @@
-//! Removes white space and needless escapes from JSON text, without parsing its numbers.
+//! Removes white space from JSON text, without parsing its numbers.
 
 use std::borrow::Cow;
-
-use serde_json::Value;
 
 /// Valid `json` without the white space between its tokens.
 pub(crate) fn compact(json: &str) -> Cow<'_, str> {
@@ -22,26 +20,6 @@ pub(crate) fn compact(json: &str) -> Cow<'_, str> {
         0 => Cow::Borrowed(json),
         _ => Cow::Owned(out + &json[copied..]),
     }
-}
-
-/// Like [`compact`], and only with the escapes that JSON requires. Equal keys must have equal bytes, whichever library wrote them.
-pub(crate) fn compact_key(json: &str) -> Cow<'_, str> {
-    let json = compact(json);
-    if !json.contains('\\') {
-        return json;
-    }
-    let (mut out, mut rest) = (String::new(), &*json);
-    while let Some(start) = rest.find('"') {
-        let end = start + string_len(&rest[start..]);
-        out.push_str(&rest[..start]);
-        match serde_json::from_str::<String>(&rest[start..end]) {
-            Ok(text) => out.push_str(&Value::from(text).to_string()),
-            // Half of a surrogate pair has no other spelling.
-            Err(_) => out.push_str(&rest[start..end]),
-        }
-        rest = &rest[end..];
-    }
-    Cow::Owned(out + rest)
 }
 
 /// The length of the string at the start of `json`, with its quotes.
@@ -70,14 +48,6 @@ mod tests {
         assert_eq!(
             compact(json),
             r#"{"a b\\":[1.10,123456789012345678901234567890,1e400,"\" \u00e9"]}"#
-        );
-    }
-
-    #[test]
-    fn equal_keys_get_equal_bytes() {
-        assert_eq!(
-            compact_key(r#"{"\u00e9": ["a\/b", 1.0, "\u000a", "\ud800"]}"#),
-            r#"{"é":["a/b",1.0,"\n","\ud800"]}"#
         );
     }
 }

@@ -58,7 +58,7 @@ impl<'a> Destination<'a> {
         Ok(Self {
             name,
             is_missing: false,
-            partitions: Some(topic.partitions.len().saturate()),
+            partitions: Some(topic.metadata.partitions.len().saturate()),
             rules,
         })
     }

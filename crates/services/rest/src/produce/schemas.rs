@@ -4,20 +4,26 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_operations::schemas::{
     Codec, Definition, Format, IdPlace, LoadedSchema, Notation, Part, RegistryClient,
-    RegistryError, Schema, SchemaId, Version, optional,
+    RegistryError, Schema, SchemaId, Version,
+    limits::{CACHED_BYTES, SCHEMA_BYTES},
+    optional,
 };
 use ottla_types::text::Quoted;
 use parking_lot::Mutex;
 use serde::Deserialize;
-use serde_json::value::RawValue;
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
 
-use crate::error::{Refusal, Result, code, refusal};
+use crate::{
+    error::{Refusal, Result, code, refusal},
+    limits::Claim,
+};
 
 /// The time for which the registry's answer is reused. A new latest version is noticed after it.
 const MAX_AGE: Duration = Duration::from_secs(5);
 const MAX_CACHED: usize = 100;
+/// The most that a schema counts. With its references it may be larger, but it must fit into the share of a login.
+const MAX_CLAIM: usize = Schema::memory_for(SCHEMA_BYTES);
 /// The size of a schema id with its magic byte, and with the index of the first Protobuf message.
 const MAX_PREFIX_BYTES: usize = 6;
 
@@ -79,6 +85,8 @@ pub(crate) struct Schemas {
     codec: Option<Codec>,
     /// By the hash of the selector.
     cached: Mutex<BTreeMap<[u8; 32], Cached>>,
+    /// The subjects that the registry lacks, each with the time of its answer.
+    missing: Mutex<BTreeMap<String, Instant>>,
 }
 
 /// A schema, and the time of the registry's answer.
@@ -89,6 +97,7 @@ impl Schemas {
         Self {
             codec: registry.map(Codec::new),
             cached: Mutex::default(),
+            missing: Mutex::default(),
         }
     }
 
@@ -98,22 +107,87 @@ impl Schemas {
             .ok_or_else(|| refusal!(BAD_SCHEMA, "The proxy has no schema registry. Set ottla.schema.registry.listener on its node, or use --schema-registry"))
     }
 
+    /// The latest schema of the subject that is named after `topic`. `None` without such a subject, or without a registry.
+    pub(super) async fn latest(
+        &self,
+        topic: &str,
+        part: Part,
+        claim: &mut Claim,
+    ) -> Result<Option<Arc<Selected>>> {
+        let selector = Selector {
+            topic,
+            part,
+            source: Source::Version(Version::Latest),
+            subject: None,
+            strategy: None,
+        };
+        let subject = part.subject(topic);
+        let is_missing = || {
+            self.missing
+                .lock()
+                .get(&subject)
+                .is_some_and(|it| it.elapsed() < MAX_AGE)
+        };
+        let Some(codec) = self.codec.as_ref().filter(|_| !is_missing()) else {
+            return Ok(None);
+        };
+        if self.recent(&selector.hash()).is_none()
+            && optional(codec.client().versions(&subject, false).await)?.is_none()
+        {
+            let mut missing = self.missing.lock();
+            missing.retain(|_, at| at.elapsed() < MAX_AGE);
+            missing.insert(subject, Instant::now());
+            return Ok(None);
+        }
+        self.select(selector, NewSchema::Check, claim)
+            .await
+            .map(Some)
+    }
+
+    fn recent(&self, key: &[u8; 32]) -> Option<Arc<Selected>> {
+        let cached = self.cached.lock();
+        let (selected, at) = cached.get(key)?;
+        (at.elapsed() < MAX_AGE).then(|| Arc::clone(selected))
+    }
+
+    /// `claim` grows by the memory of a schema that was not in use, since the caches may drop it before the request ends.
     pub(super) async fn select(
         &self,
         selector: Selector<'_>,
         new: NewSchema,
+        claim: &mut Claim,
     ) -> Result<Arc<Selected>> {
         let key = selector.hash();
-        if let Some((selected, at)) = self.cached.lock().get(&key)
-            && at.elapsed() < MAX_AGE
-        {
-            return Ok(Arc::clone(selected));
+        if let Some(selected) = self.recent(&key) {
+            return Ok(selected);
+        }
+        if let Source::Text(_, text) = selector.source {
+            if text.len() > SCHEMA_BYTES {
+                return Err(refusal!(
+                    BAD_SCHEMA,
+                    "The {} schema exceeds the limit of {SCHEMA_BYTES} bytes",
+                    selector.part.name()
+                ));
+            }
+            claim.grow(Schema::memory_for(text.len()))?;
         }
         let selected = Box::pin(selector.resolve(self.codec()?, new)).await;
         let selected = selected
             .map_err(|it| it.during(format_args!("The {} schema", selector.part.name())))?;
+        if !matches!(selector.source, Source::Text(..)) {
+            claim.grow(Schema::memory_for(selected.text_bytes()).min(MAX_CLAIM))?;
+        }
         let (selected, mut cached) = (Arc::new(selected), self.cached.lock());
         cached.retain(|_, (_, at)| at.elapsed() < MAX_AGE);
+        if cached
+            .values()
+            .map(|(it, _)| it.text_bytes())
+            .sum::<usize>()
+            + selected.text_bytes()
+            > CACHED_BYTES
+        {
+            cached.clear();
+        }
         if cached.len() < MAX_CACHED && !selected.is_new() {
             cached.insert(key, (Arc::clone(&selected), Instant::now()));
         }
@@ -282,6 +356,13 @@ impl Selected {
         })
     }
 
+    fn text_bytes(&self) -> usize {
+        match &self.encoder {
+            Encoder::Registered(loaded) => loaded.text_bytes(),
+            Encoder::Unregistered(schema) => schema.text().len(),
+        }
+    }
+
     pub(super) fn format(&self) -> Format {
         match &self.encoder {
             Encoder::Registered(loaded) => loaded.schema().format(),
@@ -289,17 +370,19 @@ impl Selected {
         }
     }
 
-    /// Converts the format's standard JSON to a key or value with the schema's id.
-    pub(super) fn encode(&self, part: Part, raw: &RawValue) -> Result<Vec<u8>> {
-        let json = super::json_text(part, raw);
-        let notation = Notation::standard();
+    /// Converts JSON to a key or value with the schema's id.
+    pub(super) fn encode(&self, part: Part, json: &str, notation: &Notation) -> Result<Vec<u8>> {
+        let json = match (self.format(), part) {
+            (Format::Json, Part::Key) => super::json_text(part, json)?,
+            _ => json.into(),
+        };
         let encoded = match &self.encoder {
             Encoder::Registered(loaded) => loaded
-                .encode_from(&json, &notation, None, IdPlace::Prefix)
+                .encode_from(&json, notation, None, IdPlace::Prefix)
                 .map(|it| it.data)
                 .map_err(|error| error.to_string()),
             Encoder::Unregistered(schema) => schema
-                .encode_from(&[], &json, &notation)
+                .encode_from(&[], &json, notation)
                 .map(|data| [vec![0; MAX_PREFIX_BYTES], data].concat())
                 .map_err(|error| format!("The JSON does not fit the schema: {error}")),
         };

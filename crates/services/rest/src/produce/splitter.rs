@@ -38,7 +38,7 @@ impl Splitter {
 
     /// The number of bytes in memory.
     pub(crate) const fn buffered(&self) -> usize {
-        self.buffer.len()
+        self.buffer.capacity()
     }
 
     /// Whether only white space is left.
@@ -71,7 +71,12 @@ impl Splitter {
             }
             if self.depth == 0 {
                 let start = std::mem::replace(&mut self.start, self.scanned);
-                return Ok(Some(self.buffer[start..self.scanned].to_vec()));
+                let object = self.buffer[start..self.scanned].to_vec();
+                if self.scanned == self.buffer.len() {
+                    // This frees the memory of a large object.
+                    self.push(&[]);
+                }
+                return Ok(Some(object));
             }
         }
         Ok(None)

@@ -7,17 +7,15 @@ use futures_util::stream;
 use tokio::{sync::mpsc, time::Instant};
 
 use super::{
+    outlet::Outlet,
     splitter::{SplitError, Splitter},
     v3::{self, Record, Sent},
 };
 use crate::{
     call::{Call, Pass},
-    caller::Caller,
     error::{Refusal, Result, code, refusal},
     limits::Claim,
-    media,
-    proxy::Shared,
-    response,
+    media, response,
     upload::Upload,
 };
 
@@ -38,32 +36,33 @@ struct Objects {
 type Pending = (Result<Sent>, Option<Claim>);
 
 /// A body with exactly one object gets the status of its report. Any other gets 200, and errors are among its reports.
-pub(crate) async fn produce(call: &Call<'_>, topic: String, upload: Upload) -> Result<Response> {
-    let mut objects = Objects::new(call, upload).await?;
+pub(crate) async fn produce(call: &Call<'_>, topic: &str, upload: Upload) -> Result<Response> {
+    let outlet = Arc::new(Outlet::of(call, topic)?);
+    let mut objects = Objects::new(&outlet, upload).await?;
     let first = objects.next().await?;
     let first = first.ok_or_else(|| refusal!(BAD_REQUEST, "The body has no record"))?;
-    let (shared, caller) = (Arc::clone(call.shared), Arc::clone(&call.caller));
-    let cluster = caller.topics.cluster_id().await?;
+    let cluster = call.caller.topics.cluster_id().await?;
     if objects.upload.has_ended() && objects.splitter.is_blank() {
-        let sent = Record::parse(&first)?.send(&caller, &topic).await;
-        return Ok(response::json(
-            &v3::report(sent, cluster, &shared.metrics).await?,
-        ));
+        let sent = Record::parse(&first)?
+            .send(&outlet, &mut objects.claim)
+            .await;
+        drop((first, objects));
+        return Ok(response::json(&v3::report(&outlet, sent, cluster).await?));
     }
     let state = (
-        Arc::clone(&shared),
+        Arc::clone(&outlet),
         cluster.to_owned(),
         call.stream_claim()?,
     );
-    v3::open_topic(&caller, &topic, Record::parse(&first).ok().as_slice()).await?;
+    v3::open_topic(
+        &outlet,
+        Record::parse(&first).ok().as_slice(),
+        &mut objects.claim,
+    )
+    .await?;
     let ((sender, pending), pass) = (mpsc::channel(MAX_PENDING), call.pass());
     tokio::spawn(async move {
-        let target = Target {
-            shared,
-            caller,
-            topic,
-            sender,
-        };
+        let target = Target { outlet, sender };
         if let Err(refusal) = target.send_all(first, objects, pass).await {
             let refusal = refusal.during("The rest of the body was not read");
             // Without a receiver, the client is gone.
@@ -72,34 +71,34 @@ pub(crate) async fn produce(call: &Call<'_>, topic: String, upload: Upload) -> R
     });
     let reports = stream::unfold((pending, state), async |(mut pending, state)| {
         let (sent, _claim) = pending.recv().await?;
-        let report = v3::report(sent, &state.1, &state.0.metrics).await;
+        let (outlet, cluster, _) = &state;
+        let report = v3::report(outlet, sent, cluster).await;
         let report = report.unwrap_or_else(|refusal| refusal.to_json());
-        Some((format!("{report}\r\n"), (pending, state)))
+        Some((Ok(format!("{report}\r\n").into()), (pending, state)))
     });
     Ok(response::stream(media::JSON, reports))
 }
 
 /// The destination of a stream's records, and of their reports.
 struct Target {
-    shared: Arc<Shared>,
-    caller: Arc<Caller>,
-    topic: String,
+    outlet: Arc<Outlet>,
     sender: mpsc::Sender<Pending>,
 }
 
 impl Target {
     /// Returns at the end of the body, or when the client is gone. An invalid record fails alone.
     async fn send_all(&self, first: Vec<u8>, mut objects: Objects, mut pass: Pass) -> Result<()> {
-        let (mut next, reports) = (Some(first), &self.shared.limits.response_bytes);
+        let Outlet { shared, caller, .. } = &*self.outlet;
+        let (mut next, reports) = (Some(first), &shared.limits.response_bytes);
         while let Some(object) = next {
             let Ok(place) = self.sender.reserve().await else {
                 break;
             };
-            pass.renew(&self.shared).await?;
-            let mut claim = reports.claim(&self.caller.account, REPORT_BYTES)?;
+            pass.renew(shared).await?;
+            let mut claim = reports.claim(&caller.account, REPORT_BYTES)?;
             let sent = async {
                 Record::parse(&object)?
-                    .send(&self.caller, &self.topic)
+                    .send(&self.outlet, &mut objects.claim)
                     .await
             }
             .await;
@@ -116,8 +115,8 @@ impl Target {
 
 impl Objects {
     /// Reads a body of known length at once if it fits, since its client may read no report before it has sent everything.
-    async fn new(call: &Call<'_>, mut upload: Upload) -> Result<Self> {
-        let (limit, mut claim) = (call.shared.settings.max_body_bytes, call.request_claim()?);
+    async fn new(outlet: &Outlet, mut upload: Upload) -> Result<Self> {
+        let (limit, mut claim) = (outlet.shared.settings.max_body_bytes, outlet.claim());
         let mut splitter = Splitter::default();
         if upload.fits(limit) {
             let body = upload.bytes(limit, &mut claim).await?;
@@ -136,7 +135,10 @@ impl Objects {
         let mut begun = None;
         loop {
             match self.splitter.next(self.limit) {
-                Ok(Some(object)) => return Ok(Some(object)),
+                Ok(Some(object)) => {
+                    self.claim.resize(self.splitter.buffered() + object.len())?;
+                    return Ok(Some(object));
+                }
                 Ok(None) => {}
                 Err(SplitError::NoObject) => {
                     return malformed(

@@ -1,10 +1,10 @@
 //! Producing with version 2 of the API. A request is checked and encoded as a whole before its first record is sent.
 
-use std::{sync::Arc, time::Duration};
+use std::{borrow::Cow, sync::Arc, time::Duration};
 
 use axum::{http::StatusCode, response::Response};
-use ottla_client::{ClientError, Delivery, ErrorCode, ProduceRecord};
-use ottla_operations::schemas::Part;
+use ottla_client::{Delivery, ProduceRecord};
+use ottla_operations::schemas::{Notation, Part};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use tokio::time::Instant;
@@ -12,13 +12,14 @@ use tokio::time::Instant;
 use super::{
     Data,
     destination::Destination,
+    outlet::{Outlet, choose_partition},
     schemas::{NewSchema, Selected, Selector, Source},
 };
 use crate::{
     call::Call,
     error::{Refusal, Result, code, refusal},
     json::{self, Lenient, List, push_number, push_string},
-    limits::Claim,
+    limits::{Claim, SMALL_BYTES},
     media::{self, Format},
     response,
     topics::Topic,
@@ -77,26 +78,40 @@ struct Encoded<'a> {
 /// The schemas of the keys and of the values.
 type Selection = [Option<Arc<Selected>>; 2];
 
+/// The terms on which all records of a request are encoded.
+struct Encoding<'r> {
+    format: Format,
+    schemas: &'r Selection,
+    /// Those of the keys and of the values.
+    notations: [Notation; 2],
+    /// The partition in the path.
+    partition: Option<i32>,
+}
+
 pub(crate) async fn produce(
     call: &Call<'_>,
     name: &str,
     partition: Option<i32>,
     mut upload: Upload,
 ) -> Result<Response> {
-    let (format, mut claim) = (
+    let (format, outlet) = (
         Format::of_request(&call.head.headers)?,
-        call.request_claim()?,
+        Outlet::of(call, name)?,
     );
+    let mut claim = outlet.claim();
     let body = upload
         .bytes(call.shared.settings.max_body_bytes, &mut claim)
         .await?;
     let request = parse(&body)?;
-    claim.grow(request.records.0.len() * RECORD_BYTES)?;
+    let texts = [&request.key_schema, &request.value_schema]
+        .into_iter()
+        .flatten();
+    claim.grow(request.records.0.len() * RECORD_BYTES + texts.map(String::len).sum::<usize>())?;
     let [key, value] = [Part::Key, Part::Value].map(|part| request.source(part, format));
     let job = Job {
-        call,
-        name,
+        outlet: &outlet,
         request: &request,
+        size: body.len(),
         format,
         partition,
         sources: [(Part::Key, key?), (Part::Value, value?)],
@@ -105,21 +120,27 @@ pub(crate) async fn produce(
         let of_records = request.records.0.iter().filter_map(|it| it.partition);
         partition.into_iter().chain(of_records.map(|it| it.0))
     };
+    let before = claim.amount();
     let topic = match call.caller.topics.for_producer(name, named().max()).await? {
         Some(topic) => topic,
-        None => Box::pin(job.create_topic()).await?,
+        None => Box::pin(job.create_topic(&mut claim)).await?,
     };
-    let mut records_claim = call.request_claim()?;
-    let (mut schemas, mut records) = job.encode(NewSchema::Check, &mut records_claim).await?;
+    claim.resize(before)?;
+    let (mut schemas, mut records) = job.encode(NewSchema::Check, &mut claim).await?;
     named().try_for_each(|index| topic.partition(index).map(drop))?;
     if schemas.iter().flatten().any(|it| it.is_new()) {
         let destination = Box::pin(Destination::existing(&call.caller, &topic)).await?;
         check_any(&destination, std::mem::take(&mut records))?;
-        records_claim = call.request_claim()?;
-        (schemas, records) = Box::pin(job.encode(NewSchema::Register, &mut records_claim)).await?;
+        drop(schemas);
+        claim.resize(before)?;
+        (schemas, records) = Box::pin(job.encode(NewSchema::Register, &mut claim)).await?;
     }
-    let deliveries = send(call, &topic, records).await;
-    let (status, text) = report(call, deliveries, &schemas).await;
+    let deliveries = send(&outlet, &topic, records).await;
+    // The producer has its own copy of the records.
+    drop(request);
+    drop(body);
+    claim.resize(deliveries.len() * RECORD_BYTES)?;
+    let (status, text) = report(&outlet, deliveries, &schemas).await;
     Ok(response::with_status(
         status,
         response::text(media::V2, text, Some(claim)),
@@ -128,9 +149,10 @@ pub(crate) async fn produce(
 
 /// A parsed request with its destination.
 struct Job<'r, 'a> {
-    call: &'r Call<'r>,
-    name: &'r str,
+    outlet: &'r Outlet,
     request: &'r Request<'a>,
+    /// The size of the body.
+    size: usize,
     format: Format,
     /// The partition in the path.
     partition: Option<i32>,
@@ -143,41 +165,45 @@ impl<'a> Job<'_, 'a> {
         new: NewSchema,
         claim: &mut Claim,
     ) -> Result<(Selection, Vec<Encoded<'a>>)> {
-        let mut schemas = Selection::default();
+        let (outlet, mut schemas) = (self.outlet, Selection::default());
         for ((part, source), schema) in self.sources.into_iter().zip(&mut schemas) {
             if let Some(source) = source {
                 let selector = Selector {
-                    topic: self.name,
+                    topic: &outlet.topic,
                     part,
                     source,
                     subject: None,
                     strategy: None,
                 };
-                *schema = Some(self.call.caller.schemas.select(selector, new).await?);
+                *schema = Some(outlet.caller.schemas.select(selector, new, claim).await?);
             }
         }
-        let mut encode = || {
-            self.request
-                .encode(self.format, &schemas, self.partition, claim)
+        let encoding = Encoding {
+            format: self.format,
+            schemas: &schemas,
+            notations: [Part::Key, Part::Value].map(|it| outlet.notation(it)),
+            partition: self.partition,
         };
-        let records = match self.format.language() {
-            Some(_) => super::compute(encode),
-            None => encode(),
-        }?;
+        let mut keys = self.request.records.0.iter().filter_map(|it| it.key);
+        let mut encode = || self.request.encode(&encoding, claim);
+        let records =
+            match self.format.language().is_some() || keys.any(|it| it.get().len() > SMALL_BYTES) {
+                true => outlet.shared.limits.convert(self.size, encode).await,
+                false => encode(),
+            }?;
         Ok((schemas, records))
     }
 
     /// Creates the missing topic, unless the request or all of its records would be refused.
-    async fn create_topic(&self) -> Result<Arc<Topic>> {
-        let caller = &self.call.caller;
-        if let Some(planned) = Destination::missing(caller, self.name).await? {
-            let mut claim = self.call.request_claim()?;
-            let (_, records) = self.encode(NewSchema::Check, &mut claim).await?;
+    async fn create_topic(&self, claim: &mut Claim) -> Result<Arc<Topic>> {
+        let Outlet { caller, topic, .. } = self.outlet;
+        if let Some(planned) = Destination::missing(caller, topic).await? {
+            let (_, records) = self.encode(NewSchema::Check, claim).await?;
             let mut named = records.iter().filter_map(|it| it.partition);
             named.try_for_each(|index| planned.check_partition(index))?;
             check_any(&planned, records)?;
         }
-        caller.topics.create(self.name).await
+        caller.topics.create(topic).await
     }
 }
 
@@ -246,15 +272,11 @@ impl<'a> Request<'a> {
         }
     }
 
-    /// `partition` is that in the path.
-    fn encode(
-        &self,
-        format: Format,
-        schemas: &Selection,
-        partition: Option<i32>,
-        claim: &mut Claim,
-    ) -> Result<Vec<Encoded<'a>>> {
-        let deadline = format.language().map(|_| Instant::now() + ENCODING_TIME);
+    fn encode(&self, encoding: &Encoding<'_>, claim: &mut Claim) -> Result<Vec<Encoded<'a>>> {
+        let deadline = encoding
+            .format
+            .language()
+            .map(|_| Instant::now() + ENCODING_TIME);
         let mut encoded = Vec::with_capacity(self.records.0.len());
         let mut unclaimed = 0;
         for (index, record) in self.records.0.iter().enumerate() {
@@ -264,7 +286,7 @@ impl<'a> Request<'a> {
                     "The records take too long to encode. Send fewer at once"
                 ));
             }
-            let record = record.encode(format, schemas, partition);
+            let record = record.encode(encoding);
             let record = record.map_err(|it| it.during(format_args!("Record {index}")))?;
             unclaimed += [&record.key, &record.value]
                 .into_iter()
@@ -282,15 +304,10 @@ impl<'a> Request<'a> {
 }
 
 impl<'a> Record<'a> {
-    fn encode(
-        &self,
-        format: Format,
-        schemas: &Selection,
-        of_path: Option<i32>,
-    ) -> Result<Encoded<'a>> {
+    fn encode(&self, encoding: &Encoding<'_>) -> Result<Encoded<'a>> {
         let partition = self.partition.map(|it| it.0);
         if partition
-            .zip(of_path)
+            .zip(encoding.partition)
             .is_some_and(|(own, of_path)| own != of_path)
         {
             return Err(refusal!(
@@ -298,62 +315,74 @@ impl<'a> Record<'a> {
                 "Its partition differs from that in the path"
             ));
         }
-        let encode =
-            |part: Part, raw: Option<&'a RawValue>, schema: &Option<Arc<Selected>>| {
-                match (
-            raw, schema,
-        ) {
-            (None, _) => Ok(None),
-            (Some(raw), Some(schema)) => schema.encode(part, raw).map(|it| Some(it.into())),
-            (Some(raw), None) if format == Format::Json => {
-                Ok(Some(super::into_bytes(super::json_text(part, raw))))
-            }
-            (Some(raw), None) => super::binary(part.name(), raw)
-                .map(|it| Some(it.into()))
+        Ok(Encoded {
+            key: self
+                .key
+                .map(|raw| encoding.part(Part::Key, raw))
+                .transpose()?,
+            value: self
+                .value
+                .map(|raw| encoding.part(Part::Value, raw))
+                .transpose()?,
+            partition: partition.or(encoding.partition),
+        })
+    }
+}
+
+impl Encoding<'_> {
+    fn part<'a>(&self, part: Part, raw: &'a RawValue) -> Result<Cow<'a, [u8]>> {
+        let place = usize::from(part != Part::Key);
+        match (&self.schemas[place], self.format) {
+            (Some(schema), _) => schema
+                .encode(part, raw.get(), &self.notations[place])
+                .map(Cow::Owned),
+            (None, Format::Json) => super::json_text(part, raw.get()).map(super::into_bytes),
+            (None, _) => super::binary(part.name(), raw)
+                .map(Cow::Owned)
                 .map_err(|mut refusal| {
                     refusal.message +=
                         ". To send JSON, set Content-Type to application/vnd.kafka.json.v2+json";
                     refusal
                 }),
         }
-            };
-        Ok(Encoded {
-            key: encode(Part::Key, self.key, &schemas[0])?,
-            value: encode(Part::Value, self.value, &schemas[1])?,
-            partition: partition.or(of_path),
-        })
     }
 }
 
-async fn send(
-    call: &Call<'_>,
-    topic: &Topic,
-    records: Vec<Encoded<'_>>,
-) -> Vec<std::result::Result<Delivery, ClientError>> {
+/// A record that the producer has accepted, or the reason why not. Many records can fail for the same one.
+type Sent = std::result::Result<Delivery, Arc<Refusal>>;
+
+async fn send(outlet: &Outlet, topic: &Topic, records: Vec<Encoded<'_>>) -> Vec<Sent> {
     let (now, mut deliveries) = (super::now_ms(), Vec::with_capacity(records.len()));
-    let mut stop: Option<ClientError> = None;
+    let mut stop = None;
     for record in records {
         let key = record.key.as_deref();
+        let partition = match (&stop, choose_partition(topic, record.partition, key, now)) {
+            (None, Ok(partition)) => partition,
+            (Some(refusal), _) => {
+                deliveries.push(Err(Arc::clone(refusal)));
+                continue;
+            }
+            (None, Err(refusal)) => {
+                deliveries.push(Err(Arc::new(refusal)));
+                continue;
+            }
+        };
         let record = ProduceRecord {
             topic: &topic.name,
-            partition: record
-                .partition
-                .or_else(|| Some(super::choose_partition(topic, key, now))),
+            partition: Some(partition),
             timestamp: Some(now),
             key,
             value: record.value.as_deref(),
             headers: &[],
         };
-        let sent = match &stop {
-            Some(error) => Err(error.clone()),
-            None => call.caller.producer.send(&record).await,
-        };
+        let sent = outlet.caller.producer.send(&record).await;
+        let sent = sent.map_err(|error| Arc::new(outlet.refusal(error)));
         // Each further record would wait as long for the same error.
-        if let Err(error) = &sent
-            && error.code() != Some(ErrorCode::MESSAGE_TOO_LARGE)
-        {
-            stop = Some(error.clone());
-        }
+        stop = sent
+            .as_ref()
+            .err()
+            .filter(|it| it.code != code::TOO_LARGE)
+            .cloned();
         deliveries.push(sent);
     }
     deliveries
@@ -361,22 +390,27 @@ async fn send(
 
 /// Waits for the records, and returns the status and the body of the response.
 async fn report(
-    call: &Call<'_>,
-    deliveries: Vec<std::result::Result<Delivery, ClientError>>,
+    outlet: &Outlet,
+    deliveries: Vec<Sent>,
     schemas: &Selection,
 ) -> (StatusCode, String) {
     let (count, mut failed, mut status) = (deliveries.len(), 0, StatusCode::OK);
     let mut text = String::with_capacity(64 * (count + 1));
     text.push_str(r#"{"offsets":["#);
     for delivery in deliveries {
-        match async { delivery?.wait().await }.await {
+        let written = async {
+            delivery?
+                .wait()
+                .await
+                .map_err(|error| Arc::new(outlet.refusal(error)))
+        };
+        match written.await {
             Ok(written) => {
                 push_number(&mut text, r#"{"partition":"#, written.partition);
                 push_number(&mut text, r#","offset":"#, written.offset);
                 text.push_str(r#","error_code":null,"error":null},"#);
             }
-            Err(error) => {
-                let refusal = of_record(error);
+            Err(refusal) => {
                 if matches!(refusal.code, code::LOGIN | code::RIGHTS) {
                     status = refusal.status();
                 }
@@ -384,7 +418,7 @@ async fn report(
                 push_number(
                     &mut text,
                     r#"{"partition":null,"offset":null,"error_code":"#,
-                    refusal.code,
+                    code_of_record(&refusal),
                 );
                 text.push_str(r#","error":"#);
                 push_string(
@@ -410,19 +444,17 @@ async fn report(
             None => text.extend([name, "null"]),
         }
     }
-    call.shared.metrics.written.add(count - failed);
-    call.shared.metrics.failed.add(failed);
+    outlet.shared.metrics.written.add(count - failed);
+    outlet.shared.metrics.failed.add(failed);
     (status, text + "}")
 }
 
-/// The error of one record. Its code says only whether another attempt may succeed, unless the caller lacks a right.
-fn of_record(error: ClientError) -> Refusal {
-    let is_transient = error.is_transient();
-    let mut refusal = Refusal::from(error);
-    refusal.code = match refusal.code {
+/// The code for one record says only whether another attempt may succeed, unless the caller lacks a right.
+const fn code_of_record(refusal: &Refusal) -> u32 {
+    match refusal.code {
         code::LOGIN | code::RIGHTS => refusal.code,
-        _ if is_transient => code::KAFKA_RETRIABLE,
+        // The topic existed when the record was sent.
+        code::UNAVAILABLE | code::NO_TOPIC => code::KAFKA_RETRIABLE,
         _ => code::KAFKA,
-    };
-    refusal
+    }
 }

@@ -12,16 +12,15 @@ use serde_json::{Value, json, value::RawValue};
 use super::{
     Data,
     destination::Destination,
+    outlet::{Outlet, choose_partition},
     schemas::{NewSchema, Selected, Selector, Source, Strategy},
 };
 use crate::{
     call::Call,
-    caller::Caller,
     error::{Result, code, refusal},
     json::{self, Lenient, List, Time},
-    media,
-    metrics::Metrics,
-    response,
+    limits::{Claim, SMALL_BYTES},
+    media, response,
     topics::{Topic, answers::check_cluster},
     upload::Upload,
 };
@@ -157,7 +156,8 @@ pub(crate) async fn check(call: &Call<'_>, cluster: &str) -> Result<()> {
 }
 
 pub(crate) async fn batch(call: &Call<'_>, topic: &str, mut upload: Upload) -> Result<Response> {
-    let mut claim = call.request_claim()?;
+    let outlet = Outlet::of(call, topic)?;
+    let mut claim = outlet.claim();
     let body = upload
         .bytes(call.shared.settings.max_body_bytes, &mut claim)
         .await?;
@@ -165,15 +165,15 @@ pub(crate) async fn batch(call: &Call<'_>, topic: &str, mut upload: Upload) -> R
         .entries
         .0;
     let ids = ids(&entries)?;
-    open_topic(&call.caller, topic, &entries).await?;
+    open_topic(&outlet, &entries, &mut claim).await?;
     let mut sent = Vec::new();
     for entry in &entries {
-        sent.push(entry.send(&call.caller, topic).await);
+        sent.push(entry.send(&outlet, &mut claim).await);
     }
     let (mut successes, mut failures) = (Vec::new(), Vec::new());
     let cluster = call.caller.topics.cluster_id().await?;
     for (id, sent) in ids.into_iter().zip(sent) {
-        let (list, mut entry) = match report(sent, cluster, &call.shared.metrics).await {
+        let (list, mut entry) = match report(&outlet, sent, cluster).await {
             Ok(report) => (&mut successes, report),
             Err(refusal) => (&mut failures, refusal.to_json()),
         };
@@ -189,14 +189,23 @@ pub(crate) async fn batch(call: &Call<'_>, topic: &str, mut upload: Upload) -> R
 
 /// Fails for a topic that the caller cannot use, which is an error of the whole request. A missing topic is created if one of
 /// `records` would be written.
-pub(super) async fn open_topic(caller: &Caller, name: &str, records: &[Record<'_>]) -> Result<()> {
+pub(super) async fn open_topic(
+    outlet: &Outlet,
+    records: &[Record<'_>],
+    claim: &mut Claim,
+) -> Result<()> {
+    let Outlet {
+        caller,
+        topic: name,
+        ..
+    } = outlet;
     if caller.topics.for_producer(name, None).await?.is_some() {
         return Ok(());
     }
     let planned = Box::pin(Destination::missing(caller, name)).await?;
     for record in records {
         // A refused record gets its error when it is sent.
-        if Box::pin(record.check(caller, name, planned.as_ref()))
+        if Box::pin(record.check(outlet, planned.as_ref(), claim))
             .await
             .is_ok()
         {
@@ -237,57 +246,74 @@ impl<'a> Record<'a> {
         }
     }
 
-    pub(super) async fn send(&self, caller: &Caller, name: &str) -> Result<Sent> {
+    /// `claim` covers the encoded record until the producer has it.
+    pub(super) async fn send(&self, outlet: &Outlet, claim: &mut Claim) -> Result<Sent> {
+        let before = claim.amount();
+        let sent = self.encode_and_send(outlet, claim).await;
+        claim.resize(before).and(sent)
+    }
+
+    async fn encode_and_send(&self, outlet: &Outlet, claim: &mut Claim) -> Result<Sent> {
+        let Outlet {
+            caller,
+            topic: name,
+            ..
+        } = outlet;
         let partition = self.partition_id.map(|it| it.0);
         let topic = match caller.topics.for_producer(name, partition).await? {
             Some(topic) => topic,
-            None => Box::pin(self.create_topic(caller, name)).await?,
+            None => Box::pin(self.create_topic(outlet, claim)).await?,
         };
         partition.map(|it| topic.partition(it)).transpose()?;
-        let mut encoded = self.encode(caller, name, NewSchema::Check).await?;
+        let before = claim.amount();
+        let mut encoded = self.encode(outlet, NewSchema::Check, claim).await?;
         if encoded.has_new_schema() {
             let destination = Box::pin(Destination::existing(caller, &topic)).await?;
             self.check_encoded(&destination, &encoded)?;
-            encoded = Box::pin(self.encode(caller, name, NewSchema::Register)).await?;
+            drop(encoded);
+            claim.resize(before)?;
+            encoded = Box::pin(self.encode(outlet, NewSchema::Register, claim)).await?;
         }
         let (key, now) = (encoded.key.as_deref(), super::now_ms());
         let timestamp = self.timestamp.map_or(now, |it| it.0);
         let record = ProduceRecord {
             topic: name,
-            partition: partition.or_else(|| Some(super::choose_partition(&topic, key, now))),
+            partition: Some(choose_partition(&topic, partition, key, now)?),
             timestamp: Some(timestamp),
             key,
             value: encoded.value.as_deref(),
             headers: &encoded.headers(),
         };
-        let delivery = caller.producer.send(&record).await?;
+        let delivery = caller.producer.send(&record).await;
         Ok(Sent {
-            delivery,
+            delivery: delivery.map_err(|error| outlet.refusal(error))?,
             timestamp,
             parts: encoded.parts,
         })
     }
 
     /// Creates the missing topic, unless the record would be refused.
-    async fn create_topic(&self, caller: &Caller, name: &str) -> Result<Arc<Topic>> {
-        let planned = Destination::missing(caller, name).await?;
-        self.check(caller, name, planned.as_ref()).await?;
-        caller.topics.create(name).await
+    async fn create_topic(&self, outlet: &Outlet, claim: &mut Claim) -> Result<Arc<Topic>> {
+        let planned = Destination::missing(&outlet.caller, &outlet.topic).await?;
+        self.check(outlet, planned.as_ref(), claim).await?;
+        outlet.caller.topics.create(&outlet.topic).await
     }
 
     /// Fails if the record would be refused after the creation of the `planned` topic.
     async fn check(
         &self,
-        caller: &Caller,
-        name: &str,
+        outlet: &Outlet,
         planned: Option<&Destination<'_>>,
+        claim: &mut Claim,
     ) -> Result<()> {
         let Some(planned) = planned else {
             return Ok(());
         };
         planned.check_partition(self.partition_id.map_or(0, |it| it.0))?;
-        let encoded = self.encode(caller, name, NewSchema::Check).await?;
-        self.check_encoded(planned, &encoded)
+        let before = claim.amount();
+        let encoded = self.encode(outlet, NewSchema::Check, claim).await;
+        let checked = encoded.and_then(|it| self.check_encoded(planned, &it));
+        claim.resize(before).and(checked)
     }
 
     fn check_encoded(&self, destination: &Destination<'_>, encoded: &Encoded<'_>) -> Result<()> {
@@ -300,7 +326,12 @@ impl<'a> Record<'a> {
         })
     }
 
-    async fn encode(&self, caller: &Caller, name: &str, new: NewSchema) -> Result<Encoded<'_>> {
+    async fn encode(
+        &self,
+        outlet: &Outlet,
+        new: NewSchema,
+        claim: &mut Claim,
+    ) -> Result<Encoded<'_>> {
         let mut headers = Vec::new();
         for header in self.headers.iter().flat_map(|it| &it.0) {
             let value = header
@@ -309,9 +340,9 @@ impl<'a> Record<'a> {
             headers.push((&*header.name, value.transpose()?));
         }
         let (key, key_summary) =
-            Field::encode(self.key.as_ref(), Part::Key, caller, name, new).await?;
+            Field::encode(self.key.as_ref(), Part::Key, outlet, new, claim).await?;
         let (value, value_summary) =
-            Field::encode(self.value.as_ref(), Part::Value, caller, name, new).await?;
+            Field::encode(self.value.as_ref(), Part::Value, outlet, new, claim).await?;
         Ok(Encoded {
             key,
             value,
@@ -325,15 +356,15 @@ impl<'a> Field<'a> {
     async fn encode(
         field: Option<&Self>,
         part: Part,
-        caller: &Caller,
-        topic: &str,
+        outlet: &Outlet,
         new: NewSchema,
+        claim: &mut Claim,
     ) -> Result<(Data<'a>, Option<Summary>)> {
         let Some(field) = field else {
             return Ok((None, None));
         };
-        let schema = match field.selector(part, topic)? {
-            Some(selector) => Some(caller.schemas.select(selector, new).await?),
+        let schema = match field.selector(part, &outlet.topic)? {
+            Some(selector) => Some(outlet.caller.schemas.select(selector, new, claim).await?),
             None => None,
         };
         let of_schema = schema
@@ -349,19 +380,28 @@ impl<'a> Field<'a> {
                 part.name()
             ));
         }
+        let limits = &outlet.shared.limits;
         let data = match (field.data, &schema, field.kind) {
             (None, ..) => None,
             (Some(raw), Some(schema), _) => {
-                Some(super::compute(|| schema.encode(part, raw))?.into())
+                let encode = || schema.encode(part, raw.get(), &outlet.notation(part));
+                Some(limits.convert(raw.get().len(), encode).await?.into())
             }
             (Some(raw), None, Some(Kind::Binary)) => Some(super::binary(part.name(), raw)?.into()),
             (Some(raw), None, Some(Kind::String)) => {
                 let unfit = || refusal!(BAD_REQUEST, "The {} must be a string", part.name());
                 Some(super::into_bytes(super::string(raw).ok_or_else(unfit)?))
             }
-            (Some(raw), None, _) => Some(super::into_bytes(super::json_text(part, raw))),
+            (Some(raw), None, _) => {
+                let convert = || super::json_text(part, raw.get()).map(super::into_bytes);
+                Some(match raw.get().len() {
+                    size if size > SMALL_BYTES => limits.convert(size, convert).await?,
+                    _ => convert()?,
+                })
+            }
         };
         let size = data.as_ref().map_or(0, |it| it.len());
+        claim.grow(size)?;
         Ok((
             data,
             Some(Summary {
@@ -414,14 +454,17 @@ impl<'a> Field<'a> {
 }
 
 /// Waits until a record is written, and returns its report.
-pub(super) async fn report(sent: Result<Sent>, cluster: &str, metrics: &Metrics) -> Result<Value> {
+pub(super) async fn report(outlet: &Outlet, sent: Result<Sent>, cluster: &str) -> Result<Value> {
+    let metrics = &outlet.shared.metrics;
     let Sent {
         delivery,
         timestamp,
         parts,
     } = sent?;
     let written = delivery.wait_with_append_time().await;
-    let (written, append_time) = written.inspect_err(|_| metrics.failed.add(1))?;
+    let (written, append_time) = written
+        .inspect_err(|_| metrics.failed.add(1))
+        .map_err(|error| outlet.refusal(error))?;
     metrics.written.add(1);
     let mut report = json!({
         "error_code": 200,

@@ -6,8 +6,9 @@ use ottla_client::{Decompressor, PartitionBatches, RecordView, TopicPartition};
 use ottla_operations::records::Content;
 
 use crate::{
+    call::Call,
     error::{Refusal, Result, refusal},
-    limits::Limits,
+    limits::{Claim, Limits},
 };
 
 /// The size of the records that are copied out of their batches at once. Compressed batches can hold a thousand times their size.
@@ -58,10 +59,10 @@ impl Fetched {
     }
 
     /// Copies the next records out of the batches. A damaged batch, or a record above `limit`, is an error once the records before it
-    /// are gone (H2).
-    fn unpack(&mut self, limit: usize) -> Result<()> {
+    /// are gone (H2). Returns whether the batches have no further records.
+    fn unpack(&mut self, limit: usize) -> Result<bool> {
         let Some(batches) = &self.batches else {
-            return Ok(());
+            return Ok(true);
         };
         let (mut bytes, mut excess) = (0, None);
         let outcome = batches.for_each(&mut Decompressor::new(), |consumed| {
@@ -89,14 +90,13 @@ impl Fetched {
             return Err(refusal.at(&self.partition, offset));
         }
         match outcome {
-            Ok(()) if bytes < UNPACKED_BYTES && excess.is_none() => self.batches = None,
+            Ok(()) => Ok(bytes < UNPACKED_BYTES && excess.is_none()),
             Err(error) if self.records.is_empty() => {
-                return Err(Refusal::from(error).at(&self.partition, self.next_offset));
+                Err(Refusal::from(error).at(&self.partition, self.next_offset))
             }
             // The batches stay, so a later call meets the error again and returns it.
-            Ok(()) | Err(_) => {}
+            Err(_) => Ok(false),
         }
-        Ok(())
     }
 }
 
@@ -105,14 +105,28 @@ impl Fetched {
 pub(crate) struct Feed {
     fetched: VecDeque<Fetched>,
     record_bytes: usize,
+    /// The memory of the records that have been copied out. The batches count towards the limit for fetches.
+    claim: Claim,
 }
 
 impl Feed {
-    pub(crate) const fn new(limits: &Limits) -> Self {
-        Self {
+    pub(crate) fn new(call: &Call<'_>) -> Result<Self> {
+        Ok(Self {
             fetched: VecDeque::new(),
-            record_bytes: limits.record_bytes,
-        }
+            record_bytes: call.shared.limits.record_bytes,
+            claim: call.response_claim()?,
+        })
+    }
+
+    /// Whether other readers may soon lack memory, so that one which is not read from should give its records up.
+    pub(crate) fn is_memory_scarce(&self, limits: &Limits) -> bool {
+        limits.fetched_bytes.is_scarce() || self.claim.is_scarce()
+    }
+
+    /// Drops all records. The caller moves the positions back.
+    pub(crate) fn clear(&mut self) {
+        self.fetched.clear();
+        self.claim.clear();
     }
 
     pub(crate) fn extend(&mut self, fetched: impl IntoIterator<Item = PartitionBatches>) {
@@ -128,10 +142,24 @@ impl Feed {
     /// The next record, which stays in the feed until [`Self::advance`].
     pub(crate) fn peek(&mut self) -> Result<Option<(&TopicPartition, &Record)>> {
         while let Some(fetched) = self.fetched.front_mut().filter(|it| it.records.is_empty()) {
-            fetched.unpack(self.record_bytes)?;
+            let first = fetched.next_offset;
+            let is_done = fetched.unpack(self.record_bytes)?;
+            if let Err(refusal) = self
+                .claim
+                .resize(fetched.records.iter().map(|it| it.content.weight()).sum())
+            {
+                (fetched.records, fetched.next_offset) = (VecDeque::new(), first);
+                return Err(refusal);
+            }
+            if is_done {
+                fetched.batches = None;
+            }
             if fetched.records.is_empty() {
                 self.fetched.pop_front();
             }
+        }
+        if self.fetched.is_empty() {
+            self.claim.clear();
         }
         Ok(self
             .fetched

@@ -49,11 +49,7 @@ impl Page {
             .filter(|it| *it > 0);
         Ok(Self {
             text: String::new(),
-            claim: call
-                .shared
-                .limits
-                .response_bytes
-                .claim(&call.caller.account, 0)?,
+            claim: call.response_claim()?,
             count: 0,
             max_count: max_count.unwrap_or(usize::MAX),
             bytes: 0,
@@ -83,6 +79,7 @@ impl Page {
                 Ok(false) => break,
                 Err(refusal) => {
                     self.text.truncate(length);
+                    self.text.shrink_to_fit();
                     self.end_with(refusal)?;
                 }
             }
@@ -119,7 +116,7 @@ impl Page {
         self.text.push(if self.is_empty() { '[' } else { ',' });
         renderer.write(&mut self.text, partition, record).await?;
         if self.text.len() / CLAIM_BYTES > steps {
-            self.claim.resize(self.text.len())?;
+            self.claim.resize(self.text.capacity())?;
         }
         let end = record.offset.saturating_add(1);
         match self.offsets.get_mut(partition) {
@@ -136,6 +133,7 @@ impl Page {
     pub(crate) fn into_response(mut self, format: Format, metrics: &Metrics) -> Response {
         metrics.consumed.add(self.count);
         self.text.push_str(if self.is_empty() { "[]" } else { "]" });
+        self.text.shrink_to_fit();
         response::text(format.media_type(), self.text, Some(self.claim))
     }
 }

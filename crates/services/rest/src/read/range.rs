@@ -1,16 +1,19 @@
 //! Reads a range of a partition by offset. The proxy keeps no position, so any proxy can answer, and a request can be repeated.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, Weak},
+    time::Duration,
+};
 
 use axum::response::Response;
 use ottla_client::{
-    ClientError, ConsumerConfig, ErrorCode, Isolation, TopicPartition,
+    ClientError, ConsumerConfig, ErrorCode, Isolation, TopicPartition, Uuid,
     admin::OffsetQuery,
     relay::{BatchFetcher, FetchOutcome, FetchPosition, Retries},
 };
 use parking_lot::Mutex;
 use serde::Deserialize;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::{
     DEFAULT_TIMEOUT, FETCH_BYTES, Feed, IsolationLevel, NEXT_OFFSET, Page, Renderer, TOPIC_ID,
@@ -20,13 +23,14 @@ use crate::{
     call::Call,
     caller::Caller,
     error::{Refusal, Result, code, refusal},
-    limits::Limits,
-    media::Format,
+    media::{Format, Notation},
     topics::BACKOFF,
 };
 
 /// The number of unused fetchers that a login keeps, with their connections.
 const MAX_IDLE_FETCHERS: usize = 16;
+/// The time after which an unused fetcher is closed. Until then, brokers count it as a reader of its topic, which delays a repartition.
+const IDLE_TIME: Duration = Duration::from_secs(2);
 /// The longest wait of one Fetch request. A leader that has been replaced is noticed after it.
 const MAX_FETCH_WAIT: Duration = Duration::from_secs(2);
 
@@ -42,28 +46,71 @@ struct Parameters {
     #[serde(default)]
     headers: bool,
     #[serde(default)]
+    notation: Notation,
+    #[serde(default)]
     isolation_level: IsolationLevel,
 }
 
 /// The unused fetchers of one login. Each read has one of its own, since a waiting Fetch request blocks its connection.
 #[derive(Debug, Default)]
-pub(crate) struct Fetchers(Mutex<Vec<(Isolation, BatchFetcher)>>);
+pub(crate) struct Fetchers(Mutex<Pool>);
+
+#[derive(Debug, Default)]
+struct Pool {
+    idle: Vec<Idle>,
+    /// Whether a task closes the fetchers that stay unused.
+    is_watched: bool,
+}
+
+#[derive(Debug)]
+struct Idle {
+    topic: Uuid,
+    isolation: Isolation,
+    fetcher: BatchFetcher,
+    since: Instant,
+}
 
 impl Fetchers {
-    fn take(caller: &Caller, config: ConsumerConfig) -> BatchFetcher {
-        let mut idle = caller.fetchers.0.lock();
-        match idle.iter().rposition(|it| it.0 == config.isolation) {
-            Some(place) => idle.remove(place).1,
-            None => BatchFetcher::new(caller.connector(), config),
+    fn take(caller: &Caller, topic: Uuid, config: ConsumerConfig) -> BatchFetcher {
+        let idle = &mut caller.fetchers.0.lock().idle;
+        match idle
+            .iter()
+            .rposition(|it| it.topic == topic && it.isolation == config.isolation)
+        {
+            Some(place) => idle.remove(place).fetcher,
+            None => BatchFetcher::new(caller.readers.clone(), config),
         }
     }
 
-    fn put(&self, isolation: Isolation, fetcher: BatchFetcher) {
-        let mut idle = self.0.lock();
-        if idle.len() == MAX_IDLE_FETCHERS {
-            idle.remove(0);
+    fn put(caller: &Arc<Caller>, topic: Uuid, isolation: Isolation, fetcher: BatchFetcher) {
+        let mut pool = caller.fetchers.0.lock();
+        if pool.idle.len() == MAX_IDLE_FETCHERS {
+            pool.idle.remove(0);
         }
-        idle.push((isolation, fetcher));
+        pool.idle.push(Idle {
+            topic,
+            isolation,
+            fetcher,
+            since: Instant::now(),
+        });
+        if !std::mem::replace(&mut pool.is_watched, true) {
+            tokio::spawn(Self::close_unused(Arc::downgrade(caller)));
+        }
+    }
+
+    async fn close_unused(caller: Weak<Caller>) {
+        loop {
+            sleep(IDLE_TIME / 4).await;
+            let Some(caller) = caller.upgrade() else {
+                return;
+            };
+            let mut pool = caller.fetchers.0.lock();
+            pool.idle.retain(|it| it.since.elapsed() < IDLE_TIME);
+            pool.is_watched = !pool.idle.is_empty();
+            if !pool.is_watched {
+                return;
+            }
+        }
     }
 }
 
@@ -82,11 +129,11 @@ pub(crate) async fn read(call: &Call<'_>, name: &str, index: i32) -> Result<Resp
         super::consumer_config(parameters.isolation_level),
     );
     let (topic, isolation) = (caller.topics.describe(name).await?, config.isolation);
-    let id = topic.id.to_string();
+    let (topic_id, id) = (topic.metadata.id, topic.metadata.id.to_string());
     if parameters.topic_id.is_some_and(|it| it != id) {
         return Err(refusal!(
             ILLEGAL_STATE,
-            "Topic {name} has the id {id}. It may have been deleted and created again"
+            "Topic {name} has the id {id}. It may have been repartitioned, or deleted and created again"
         ));
     }
     let partition = topic.key(topic.partition(index)?.index);
@@ -100,16 +147,20 @@ pub(crate) async fn read(call: &Call<'_>, name: &str, index: i32) -> Result<Resp
         }
     };
     let mut page = Page::new(call, parameters.max_bytes, parameters.count)?;
+    let mut renderer = Renderer::new(call, format)?;
+    renderer.configure(parameters.headers, parameters.notation);
     let mut reader = Reader {
-        renderer: Renderer::new(caller, format, parameters.headers)?,
-        fetcher: Fetchers::take(caller, config),
-        limits: &call.shared.limits,
+        renderer,
+        feed: Feed::new(call)?,
+        fetcher: Fetchers::take(caller, topic_id, config),
+        topic_id,
         deadline: Instant::now() + super::timeout(parameters.timeout, DEFAULT_TIMEOUT),
         partition,
         offset,
     };
     let filled = reader.fill(&mut page).await;
-    caller.fetchers.put(isolation, reader.fetcher);
+    reader.feed.clear();
+    Fetchers::put(caller, topic_id, isolation, reader.fetcher);
     if filled
         .as_ref()
         .is_err_and(|it| it.code == code::OUT_OF_RANGE)
@@ -136,8 +187,9 @@ pub(crate) async fn read(call: &Call<'_>, name: &str, index: i32) -> Result<Resp
     Ok(response)
 }
 
-struct Reader<'a> {
-    limits: &'a Limits,
+struct Reader {
+    feed: Feed,
+    topic_id: Uuid,
     fetcher: BatchFetcher,
     renderer: Renderer,
     partition: TopicPartition,
@@ -147,7 +199,7 @@ struct Reader<'a> {
     deadline: Instant,
 }
 
-impl Reader<'_> {
+impl Reader {
     /// Reads until the page is full or the partition ends. At the end of the partition, an empty page waits for a record.
     async fn fill(&mut self, page: &mut Page) -> Result<()> {
         loop {
@@ -155,11 +207,11 @@ impl Reader<'_> {
                 Ok(outcome) => outcome,
                 Err(refusal) => return page.end_with(refusal),
             };
-            let (start, mut feed) = (self.offset, Feed::new(self.limits));
+            let (start, feed) = (self.offset, &mut self.feed);
             // Markers and aborted transactions move the offset without a record.
             let end = outcome.batches.as_ref().and_then(|it| it.next_offset());
             feed.extend(outcome.batches);
-            page.fill(&mut feed, &mut self.renderer).await?;
+            page.fill(feed, &mut self.renderer).await?;
             let unread = feed.first_offsets().next().map(|(_, offset)| offset);
             self.offset = unread.or(end).unwrap_or(start).max(start);
             let has_more = self.offset > start && outcome.end.is_some_and(|end| self.offset < end);
@@ -207,6 +259,16 @@ impl Reader<'_> {
                 .map_or(ErrorCode::NONE, |it| it.error),
             None,
         )?;
+        if metadata
+            .topics
+            .get(topic)
+            .is_some_and(|it| it.id != self.topic_id)
+        {
+            return Err(ClientError::api_with(
+                ErrorCode::INCONSISTENT_TOPIC_ID,
+                Some("The topic was replaced during the read"),
+            ));
+        }
         let leader = metadata
             .partition(topic, partition.0)
             .map(|it| it.leader)
@@ -227,7 +289,7 @@ impl Reader<'_> {
 
 fn may_pass(error: &ClientError) -> bool {
     match error.code() {
-        Some(ErrorCode::OFFSET_OUT_OF_RANGE) => false,
+        Some(ErrorCode::OFFSET_OUT_OF_RANGE | ErrorCode::INCONSISTENT_TOPIC_ID) => false,
         Some(ErrorCode::FENCED_LEADER_EPOCH) => true,
         // The code is retriable for a producer, but a damaged log stays damaged.
         Some(ErrorCode::CORRUPT_MESSAGE) => false,

@@ -6,23 +6,26 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use ottla_client::TopicPartition;
 use ottla_operations::{
     records::Content,
-    schemas::{Codec, Decoder, Notation, Part, Reading, SchemaId},
+    schemas::{self, Codec, Decoder, Part, Reading, SchemaId},
 };
 use serde_json::value::RawValue;
 
 use super::feed::Record;
 use crate::{
-    caller::Caller,
+    call::Call,
     error::{Refusal, Result, code, refusal},
     json::{self, push_number, push_string},
-    media::Format,
+    media::{Format, Notation},
 };
 
 /// Writes the records of one reader. Each is an object on one line.
 #[derive(Debug)]
 pub(crate) struct Renderer {
-    pub(crate) format: Format,
-    pub(crate) has_headers: bool,
+    format: Format,
+    has_headers: bool,
+    notation: schemas::Notation,
+    /// The size of the JSON of a key or value with a schema.
+    max_bytes: usize,
     /// `None` for the formats without schemas.
     codec: Option<Codec>,
     /// The decoder for the topic of the last record.
@@ -30,14 +33,25 @@ pub(crate) struct Renderer {
 }
 
 impl Renderer {
-    pub(crate) fn new(caller: &Caller, format: Format, has_headers: bool) -> Result<Self> {
-        let codec = format.language().map(|_| caller.schemas.codec().cloned());
+    pub(crate) fn new(call: &Call<'_>, format: Format) -> Result<Self> {
+        let codec = format
+            .language()
+            .map(|_| call.caller.schemas.codec().cloned());
         Ok(Self {
             format,
-            has_headers,
+            has_headers: false,
+            notation: schemas::Notation::guarded(),
+            max_bytes: call.shared.limits.record_bytes,
             codec: codec.transpose()?,
             decoder: None,
         })
+    }
+
+    /// Applies the parameters `headers` and `notation` of a read.
+    pub(crate) fn configure(&mut self, has_headers: bool, Notation(notation): Notation) {
+        self.has_headers = has_headers;
+        self.notation = notation;
+        self.decoder = None;
     }
 
     /// Appends `record` to `out`. After an error, `out` has a part of it.
@@ -133,8 +147,11 @@ impl Renderer {
         let (_, decoder) = self.decoder.get_or_insert_with(|| {
             let decoder = Decoder::new(&**topic, self.codec.clone())
                 .reading(Reading::Schema, Reading::Schema);
-            let mut notation = Notation::standard();
-            notation.refuses_unknown_fields = true;
+            let notation = schemas::Notation {
+                refuses_unknown_fields: true,
+                max_bytes: Some(self.max_bytes),
+                ..self.notation.clone()
+            };
             (Arc::clone(topic), decoder.notation(notation))
         });
         decoder

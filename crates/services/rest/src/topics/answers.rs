@@ -1,11 +1,11 @@
 //! The answers to questions about brokers, topics and the cluster.
 
 use axum::response::Response;
-use ottla_client::{ConfigResource, Isolation, admin::OffsetQuery};
+use ottla_client::{ConfigResource, Isolation, PartitionMetadata, admin::OffsetQuery};
 use ottla_types::text::Quoted;
 use serde_json::{Map, Value, json};
 
-use super::{Partition, Topic};
+use super::Topic;
 use crate::{
     call::Call,
     error::{Result, refusal},
@@ -87,11 +87,11 @@ async fn cluster(call: &Call<'_>) -> Result<Value> {
 }
 
 fn partitions(topic: &Topic) -> Value {
-    topic.partitions.iter().map(partition).collect()
+    topic.metadata.partitions.iter().map(partition).collect()
 }
 
-fn partition(partition: &Partition) -> Value {
-    let replica = |id: &i32| json!({"broker": id, "leader": *id == partition.leader, "in_sync": partition.in_sync.contains(id)});
+fn partition(partition: &PartitionMetadata) -> Value {
+    let replica = |id: &i32| json!({"broker": id, "leader": *id == partition.leader, "in_sync": partition.isr.contains(id)});
     let replicas = Value::from_iter(partition.replicas.iter().map(replica));
     json!({"partition": partition.index, "leader": partition.leader, "replicas": replicas})
 }
