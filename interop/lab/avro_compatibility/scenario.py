@@ -145,12 +145,11 @@ def ask(argv: list[str], questions: Path) -> list[Object]:
         return [json.loads(line) for line in process.run(argv, 600, stdin=stdin).split("\n") if line]
 
 
-def fetch(cache: Path) -> Path:
-    """The folder with Avro's jars."""
+def fetch(cache: Path, pom: Path = HERE / "pom.xml") -> Path:
+    """The folder with the jars of Avro, and of the other libraries in `pom`."""
     for tool in ("java", "javac", "mvn"):
         if shutil.which(tool) is None:
             raise Skipped(f"no {tool} on the PATH")
-    pom = HERE / "pom.xml"
     home = cache / f"avro-{hashlib.sha256(pom.read_bytes()).hexdigest()[:16]}"
     if not (home / "complete").exists():
         try:

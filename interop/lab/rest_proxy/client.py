@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import http.client
 import json
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -60,13 +61,14 @@ def free_address() -> str:
     return f"127.0.0.1:{process.free_port()}"
 
 
-def start_node(ottla: Path | None, home: Path) -> tuple[servers.OttlaNode, str, str]:
-    """A running node, and the addresses of its proxy and its registry."""
+def start_node(ottla: Path | None, home: Path, more: Sequence[str] = (), through: Sequence[str] = ()) -> tuple[servers.OttlaNode, str, str]:
+    """A running node, and the addresses of its proxy and its registry. It has `more` settings, and is started `through` a command."""
     if ottla is None:
         raise Skipped("needs the ottla binary")
     proxy, registry = free_address(), free_address()
     settings = [f"ottla.rest.proxy.listener={proxy}", f"ottla.schema.registry.listener={registry}", "offsets.topic.num.partitions=1"]
-    node = servers.OttlaNode(ottla, home, settings)
+    node = servers.OttlaNode(ottla, home, [*settings, *more])
+    node.run_through(list(through))
     node.start()
     process.wait_until(Client(proxy).is_ready, 60, "the proxy answers")
     return node, proxy, registry

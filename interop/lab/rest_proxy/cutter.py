@@ -20,6 +20,9 @@ class Cutter(socketserver.ThreadingTCPServer):
     def __init__(self, addresses: list[str], seed: int) -> None:
         super().__init__(("127.0.0.1", 0), _Connection)
         self.addresses, self.chance, self.cuts = addresses, random.Random(seed), 0
+        # While this is cleared, a connection is cut after its first event, and later ones wait.
+        self.may_reconnect = threading.Event()
+        self.may_reconnect.set()
         self.address = f"127.0.0.1:{self.server_address[1]}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -32,6 +35,8 @@ class _Connection(socketserver.BaseRequestHandler):
     server: Cutter
 
     def handle(self) -> None:
+        if self.server.cuts:
+            self.server.may_reconnect.wait()
         host, port = self.server.chance.choice(self.server.addresses).split(":")
         left = self.server.chance.randrange(MAX_BYTES)
         # The node may be down, and either side may close its connection.
@@ -44,6 +49,6 @@ class _Connection(socketserver.BaseRequestHandler):
                     node.sendall(data)
                     continue
                 self.request.sendall(data[:left])
-                if (left := left - len(data)) < 0:
+                if (left := left - len(data)) < 0 or (b"\n\n" in data and not self.server.may_reconnect.is_set()):
                     self.server.cuts += 1
                     return

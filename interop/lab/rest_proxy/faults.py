@@ -1,4 +1,4 @@
-"""The scenario rest-faults: responses are cut off and nodes are killed, while three kinds of readers follow a topic."""
+"""The scenario rest-faults: responses are cut off and nodes are killed, while four kinds of readers follow a topic."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ from .. import clients, process
 from ..apache import HERE
 from ..process import Failure, Skipped
 from ..table import Table
+from ..tiering.programs import install
 from .client import Client, Refused, Unanswered
 from .cutter import Cutter
 
@@ -28,6 +29,7 @@ RECORDS, BATCH, PARTITIONS, NODES = 100_000, 500, 3, 3
 # Each node is killed once, after these numbers of records.
 KILLS = (20_000, 45_000, 70_000)
 PATIENCE_S = 300
+EVENT_SOURCE = "5.1.9"
 # The partition, the offset and the value of each record that a reader has got.
 Seen = list[tuple[int, int, int]]
 
@@ -47,6 +49,7 @@ def run(ottla: Path | None, cache: Path, work: Path, seed: int, table: Table) ->
         if ottla is None or not (os.environ.get("CHROMIUM") or shutil.which("chromium")):
             raise Skipped("needs the ottla binary and chromium")
         browser = [*clients.browser_python(cache), HERE / "python" / "event_source.py"]
+        library = ["env", f"PACKAGE_JSON={_event_source(cache)}", "node", HERE / "node" / "event_source.js"]
         page = stack.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), _Page))
         threading.Thread(target=page.serve_forever, daemon=True).start()
         stack.callback(page.shutdown)
@@ -54,13 +57,22 @@ def run(ottla: Path | None, cache: Path, work: Path, seed: int, table: Table) ->
         with ThreadPoolExecutor() as pool:
             readers = {
                 "by offset": pool.submit(trial.read_by_offset),
-                "EventSource": pool.submit(trial.read_events, browser),
+                "Chromium": pool.submit(trial.read_events, browser),
+                "eventsource": pool.submit(trial.read_events, library),
                 "instance": pool.submit(trial.read_with_instances),
             }
+            trial.await_streams(2)
             trial.produce()
         for name, reader in readers.items():
             shown.append(_judge(name, *reader.result()))
         shown.append(f"{len(KILLS)} nodes killed")
+
+
+def _event_source(cache: Path) -> Path:
+    """Installs the npm package eventsource, and returns the `package.json` that requires it."""
+    home = cache / f"eventsource-{EVENT_SOURCE}"
+    install(home, ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", home, f"eventsource@{EVENT_SOURCE}"])
+    return home / "package.json"
 
 
 def _judge(name: str, seen: Seen, cuts: int) -> str:
@@ -79,6 +91,7 @@ class Trial:
         lines = self._cluster("up", "--nodes", NODES, "--port", 0, "--rest-proxy").splitlines()
         self._proxies = next(it for it in lines if it.startswith("REST proxy: ")).replace("http://", "").split()[2:]
         process.run([ottla, "topics", *lines[-1].split(), "--create", "--topic", TOPIC, "--partitions", PARTITIONS], 60)
+        self._streams: list[Cutter] = []
         self._deadline = time.monotonic() + PATIENCE_S
 
     def _cluster(self, *words: object) -> str:
@@ -103,7 +116,7 @@ class Trial:
         for first in range(0, RECORDS, BATCH):
             if first in steps:
                 self._cluster(*steps[first])
-            records = [{"key": it, "value": it} for it in range(first, first + BATCH)]
+            records = [{"key": it, "value": it} for it in range(max(first, 1), first + BATCH)]
             process.wait_until(functools.partial(self._write, records), PATIENCE_S, f"the records from {first} are written")
             time.sleep(0.1)
 
@@ -123,9 +136,18 @@ class Trial:
                     offsets[index] = client.next_offset
         return seen, cutter.cuts
 
+    def await_streams(self, count: int) -> None:
+        """Waits until each stream has been cut off before the first record, and keeps it away until there are records."""
+        process.wait_until(lambda: sum(it.cuts > 0 for it in self._streams) == count, PATIENCE_S, "the streams have begun")
+        process.wait_until(functools.partial(self._write, [{"key": 0, "value": 0}]), PATIENCE_S, "the first record is written")
+        for cutter in self._streams:
+            cutter.may_reconnect.set()
+
     def read_events(self, browser: list[Any]) -> tuple[Seen, int]:
         cutter = self._cutter(self._proxies)
-        url = f"http://{cutter.address}/topics/{TOPIC}/events?format=json&from=earliest"
+        cutter.may_reconnect.clear()
+        self._streams.append(cutter)
+        url = f"http://{cutter.address}/topics/{TOPIC}/events?format=json"
         result = json.loads(process.run([*browser, self._origin, url, RECORDS, PATIENCE_S], PATIENCE_S + 60))
         return [(it[0], it[1], it[2]) for it in result["records"]], cutter.cuts
 

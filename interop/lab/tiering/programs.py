@@ -16,7 +16,7 @@ def plugin(cache: Path) -> Path:
     """The folder with the jars of the plugin."""
     pom = Path(__file__).resolve().with_name("pom.xml")
     home = cache / f"tiering-plugin-{hashlib.sha256(pom.read_bytes()).hexdigest()[:16]}"
-    _install(home, ["mvn", "-B", "-q", "-f", pom, "dependency:copy-dependencies", "-DincludeScope=runtime", f"-DoutputDirectory={home}"])
+    install(home, ["mvn", "-B", "-q", "-f", pom, "dependency:copy-dependencies", "-DincludeScope=runtime", f"-DoutputDirectory={home}"])
     return home
 
 
@@ -31,17 +31,17 @@ def minio_client(cache: Path) -> Path:
 def azurite(cache: Path) -> Path:
     """The blob service."""
     home = cache / f"azurite-{AZURITE}"
-    _install(home, ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", home, f"azurite@{AZURITE}"])
+    install(home, ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", home, f"azurite@{AZURITE}"])
     return home / "node_modules" / ".bin" / "azurite-blob"
 
 
 def _from_conda(home: Path, package: str) -> Path:
     """The folder with the programs of a package."""
-    _install(home, ["micromamba", "create", "--yes", "--quiet", "--prefix", home, "--channel", "conda-forge", package])
+    install(home, ["micromamba", "create", "--yes", "--quiet", "--prefix", home, "--channel", "conda-forge", package])
     return home / "bin"
 
 
-def _install(home: Path, argv: list[str | Path]) -> None:
+def install(home: Path, argv: list[str | Path]) -> None:
     """Runs the command that fills `home`, unless it has succeeded before."""
     if (home / "complete").exists():
         return
