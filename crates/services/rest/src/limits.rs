@@ -131,7 +131,7 @@ impl Pool {
 
     /// An empty claim for a request that writes to `topic`.
     ///
-    /// It grows beyond [`SMALL_BYTES`] only while the topic's other requests have less than is free. So requests that wait for an offline
+    /// The claim grows beyond [`SMALL_BYTES`] only while the topic's other requests have less than is free. So requests that wait for an offline
     /// topic leave room for the other topics.
     pub(crate) fn claim_for_topic(self: &Arc<Self>, account: &Account, topic: &str) -> Claim {
         Claim {

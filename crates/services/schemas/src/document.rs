@@ -129,7 +129,8 @@ impl Indexer<'_> {
         if self.values > DATA_VALUES {
             return Err(Failure::Limit(DATA_VALUES, "values"));
         }
-        let (index, start) = (self.spans.len(), self.jiter.current_index());
+        let index = self.spans.len();
+        let start = self.jiter.current_index();
         self.push(start, start);
         match peek {
             Peek::Array | Peek::Object if depth == DATA_DEPTH => {

@@ -36,7 +36,7 @@ pub const CHECK_STEPS: usize = 50_000_000;
 /// The subschemas that a JSON schema can reach, including those of its references.
 pub const JSON_SUBSCHEMAS: usize = 100_000;
 
-/// Those [subschemas](JSON_SUBSCHEMAS) of a new schema that have a range, a length or a format. Each gets a validator of its own.
+/// The [subschemas](JSON_SUBSCHEMAS) of a new schema that have a range, a length or a format. Each gets a validator of its own.
 pub const JSON_ASSERTIONS: usize = 10_000;
 
 /// The documents and the subschemas with their own `$id` in a JSON schema and its references.

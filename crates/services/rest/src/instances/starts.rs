@@ -73,7 +73,7 @@ impl Starts {
         Ok(committed)
     }
 
-    /// Those `positions` whose commit does not undo a late commit.
+    /// Removes from `positions` the partitions in which a commit would undo a late commit.
     pub(super) async fn current(
         &self,
         consumer: &Consumer,

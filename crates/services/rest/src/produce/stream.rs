@@ -89,7 +89,8 @@ impl Target {
     /// Returns at the end of the body, or when the client is gone. An invalid record fails alone.
     async fn send_all(&self, first: Vec<u8>, mut objects: Objects, mut pass: Pass) -> Result<()> {
         let Outlet { shared, caller, .. } = &*self.outlet;
-        let (mut next, reports) = (Some(first), &shared.limits.response_bytes);
+        let mut next = Some(first);
+        let reports = &shared.limits.response_bytes;
         while let Some(object) = next {
             let Ok(place) = self.sender.reserve().await else {
                 break;
@@ -116,7 +117,8 @@ impl Target {
 impl Objects {
     /// Reads a body of known length at once if it fits, since its client may read no report before it has sent everything.
     async fn new(outlet: &Outlet, mut upload: Upload) -> Result<Self> {
-        let (limit, mut claim) = (outlet.shared.settings.max_body_bytes, outlet.claim());
+        let limit = outlet.shared.settings.max_body_bytes;
+        let mut claim = outlet.claim();
         let mut splitter = Splitter::default();
         if upload.fits(limit) {
             let body = upload.bytes(limit, &mut claim).await?;

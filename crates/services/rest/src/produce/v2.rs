@@ -82,7 +82,7 @@ type Selection = [Option<Arc<Selected>>; 2];
 struct Encoding<'r> {
     format: Format,
     schemas: &'r Selection,
-    /// Those of the keys and of the values.
+    /// The notations of the keys and of the values.
     notations: [Notation; 2],
     /// The partition in the path.
     partition: Option<i32>,
@@ -94,10 +94,8 @@ pub(crate) async fn produce(
     partition: Option<i32>,
     mut upload: Upload,
 ) -> Result<Response> {
-    let (format, outlet) = (
-        Format::of_request(&call.head.headers)?,
-        Outlet::of(call, name)?,
-    );
+    let format = Format::of_request(&call.head.headers)?;
+    let outlet = Outlet::of(call, name)?;
     let mut claim = outlet.claim();
     let body = upload
         .bytes(call.shared.settings.max_body_bytes, &mut claim)
@@ -165,7 +163,8 @@ impl<'a> Job<'_, 'a> {
         new: NewSchema,
         claim: &mut Claim,
     ) -> Result<(Selection, Vec<Encoded<'a>>)> {
-        let (outlet, mut schemas) = (self.outlet, Selection::default());
+        let outlet = self.outlet;
+        let mut schemas = Selection::default();
         for ((part, source), schema) in self.sources.into_iter().zip(&mut schemas) {
             if let Some(source) = source {
                 let selector = Selector {

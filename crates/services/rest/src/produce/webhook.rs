@@ -57,7 +57,8 @@ enum Key<'a> {
 }
 
 pub(crate) async fn receive(call: &Call<'_>, name: &str, mut upload: Upload) -> Result<Response> {
-    let (mut parameters, caller) = (call.query::<Parameters>()?, &call.caller);
+    let mut parameters = call.query::<Parameters>()?;
+    let caller = &call.caller;
     let notation = parameters
         .notation
         .take()
@@ -280,7 +281,8 @@ impl<'de> Visitor<'de> for Step<'_> {
         self,
         mut object: A,
     ) -> std::result::Result<Self::Value, A::Error> {
-        let (mut found, mut count) = (None, 0);
+        let mut found = None;
+        let mut count = 0;
         while let Some((name, value)) = object.next_entry::<String, &RawValue>()? {
             if name == self.0 {
                 found = Some(value);
@@ -294,7 +296,8 @@ impl<'de> Visitor<'de> for Step<'_> {
         self,
         mut array: A,
     ) -> std::result::Result<Self::Value, A::Error> {
-        let (mut found, wanted) = (None, self.0.parse::<usize>().ok());
+        let mut found = None;
+        let wanted = self.0.parse::<usize>().ok();
         for index in 0.. {
             if Some(index) == wanted {
                 found = array.next_element()?;

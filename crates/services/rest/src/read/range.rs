@@ -129,7 +129,8 @@ pub(crate) async fn read(call: &Call<'_>, name: &str, index: i32) -> Result<Resp
         super::consumer_config(parameters.isolation_level),
     );
     let (topic, isolation) = (caller.topics.describe(name).await?, config.isolation);
-    let (topic_id, id) = (topic.metadata.id, topic.metadata.id.to_string());
+    let topic_id = topic.metadata.id;
+    let id = topic.metadata.id.to_string();
     if parameters.topic_id.is_some_and(|it| it != id) {
         return Err(refusal!(
             ILLEGAL_STATE,
@@ -207,7 +208,8 @@ impl Reader {
                 Ok(outcome) => outcome,
                 Err(refusal) => return page.end_with(refusal),
             };
-            let (start, feed) = (self.offset, &mut self.feed);
+            let start = self.offset;
+            let feed = &mut self.feed;
             // Markers and aborted transactions move the offset without a record.
             let end = outcome.batches.as_ref().and_then(|it| it.next_offset());
             feed.extend(outcome.batches);

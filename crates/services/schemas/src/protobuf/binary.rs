@@ -74,7 +74,8 @@ impl<'a> Reader<'a> {
 
     /// The contents of the group with the number `group`, whose start has been read.
     pub(super) fn group(&mut self, group: u32) -> Result<&'a [u8], Malformed> {
-        let (start, mut open) = (self.0, 0_usize);
+        let start = self.0;
+        let mut open = 0_usize;
         loop {
             let before = self.0.len();
             match self.field()?.ok_or("the data ends inside a group")? {

@@ -1,6 +1,6 @@
 //! Converts a record to Protobuf's JSON mapping.
 //!
-//! One value without a JSON form does not fail the whole record. A well-known type then appears as an ordinary message, and the contents of
+//! A value without a JSON form does not fail the whole record. A well-known type then appears as an ordinary message, and the contents of
 //! an `Any` in base64. The entries of a map keep their order, so that the JSON is encoded to the same bytes again.
 
 use std::{borrow::Cow, collections::BTreeMap};
