@@ -50,7 +50,7 @@ pub use description::{
 };
 pub use forced_reset::{ForcedReset, ResetMember, ResetOutcome};
 pub use kinds::{GroupKind, GroupState};
-pub use lag::{GroupLag, PartitionLag};
+pub use lag::{GroupLag, GroupPositions, PartitionLag};
 pub use list::{GroupFilter, GroupListing};
 pub use offsets::CommittedOffset;
 pub use reset::{OffsetReset, PlannedOffset, ResetError, ResetPlan, ResetTarget};

@@ -177,8 +177,8 @@ async fn read(admin: &Admin, metadata: &ClusterMetadata, health: Option<&Health>
             true => admin.list_groups(&GroupFilter::default()).await?,
             false => groups_at(admin, &brokers).await?,
         };
-        let lags = admin.group_lags_without(&listed, absent).await;
-        Ok((listed, lags))
+        let positions = admin.group_positions(&listed, absent).await;
+        Ok((listed, admin.lags_at(positions).await))
     };
     let ((offsets, offsets_taken), directories, groups) =
         join3(offsets, admin.describe_log_dirs(&with_disks), groups).await;
@@ -286,7 +286,7 @@ async fn overview_of(
         positions.insert(id, Position { offset, bytes });
     }
     let (_, lags) = errors.note(groups).unwrap_or_default();
-    let mut groups: Vec<_> = lags
+    let groups: Vec<_> = lags
         .into_values()
         .filter_map(|it| errors.note(it))
         .collect();
@@ -303,8 +303,7 @@ async fn overview_of(
         positions,
     };
     overview.sum_up(metadata, &absent, &sizes, earlier);
-    let verdicts = admin.correct_lags(&mut groups).await;
-    overview.add_groups(groups, verdicts, earlier);
+    overview.add_groups(groups, earlier);
     overview
 }
 
@@ -395,12 +394,7 @@ impl Overview {
         self.topics = topics.collect();
     }
 
-    fn add_groups(
-        &mut self,
-        groups: Vec<GroupLag>,
-        verdicts: Vec<GroupVerdict>,
-        earlier: Option<&Self>,
-    ) {
+    fn add_groups(&mut self, groups: Vec<GroupLag>, earlier: Option<&Self>) {
         let growth = |lag: &GroupLag| {
             let earlier = earlier?;
             let found = earlier
@@ -409,14 +403,13 @@ impl Overview {
             let change = lag.total()? - earlier.groups[found.ok()?].lag.total()?;
             Some(change as f64 / self.seconds_since(earlier))
         };
-        let groups = groups
-            .into_iter()
-            .zip(verdicts)
-            .map(|(lag, verdict)| GroupOverview {
-                verdict,
+        let groups = groups.into_iter().filter_map(|lag| {
+            Some(GroupOverview {
+                verdict: lag.verdict.clone()?,
                 lag_per_second: growth(&lag),
                 lag,
-            });
+            })
+        });
         self.groups = groups.collect();
     }
 }

@@ -228,9 +228,13 @@ async fn topics_of_members(
     groups: &[GroupListing],
 ) -> Result<(BTreeSet<String>, bool), ClientError> {
     let (mut topics, mut has_hidden_group) = (BTreeSet::new(), false);
-    for lag in admin.group_lags(groups).await.into_values() {
-        match lag {
-            Ok(lag) => topics.extend(lag.partitions.keys().map(|it| it.topic.to_string())),
+    for positions in admin
+        .group_positions(groups, &BTreeSet::new())
+        .await
+        .into_values()
+    {
+        match positions {
+            Ok(positions) => topics.extend(positions.partitions().map(|it| it.topic.to_string())),
             Err(error) => match error.code() {
                 Some(ErrorCode::GROUP_ID_NOT_FOUND) => {}
                 Some(

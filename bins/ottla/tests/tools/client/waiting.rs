@@ -108,8 +108,7 @@ impl History {
     async fn verdict(&self, group: &str) -> GroupVerdict {
         let ids = [group.to_owned()];
         let lags = self.admin.group_lags_of(GroupKind::Consumer, &ids).await;
-        let lags = Vec::from_iter(lags.into_values().map(Result::unwrap));
-        self.admin.judge_groups(&lags).await.remove(0)
+        lags[group].clone().unwrap().verdict.unwrap()
     }
 
     /// Compares the answer with the model, unless compaction or retention changes the log meanwhile. Returns the answer.

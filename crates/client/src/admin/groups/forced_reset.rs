@@ -36,6 +36,7 @@ pub struct ForcedReset {
     /// last offsets that the members commit.
     pub target: ResetTarget,
     /// The reset is refused unless these partitions of the plan still have these committed offsets.
+    /// [`PlannedOffset::NONE`](super::PlannedOffset::NONE) stands for no offset.
     pub expected: BTreeMap<TopicPartition, i64>,
     /// The longest wait for the members once the offsets are stored. The default is 30 seconds.
     pub wait: Duration,
@@ -193,27 +194,7 @@ impl Admin {
     /// [`ClientError::Argument`], which names such partitions, and the errors of reading the group.
     pub async fn check_forced_reset(&self, reset: &ForcedReset) -> Result<(), ClientError> {
         let plan = &reset.without_idle_steps().plan;
-        let ids = std::slice::from_ref(&plan.group);
-        let lag = match take(
-            &mut self.positions(GroupKind::Consumer, ids).await,
-            &plan.group,
-        ) {
-            Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => return Ok(()),
-            lag => lag?,
-        };
-        let group = &lag.group;
-        let is_changed = |id: &TopicPartition| plan.partitions.contains_key(id);
-        if !group.is_eager() || group.members.is_empty() || plan.partitions.is_empty() {
-            return Ok(());
-        }
-        // A group that is rebalancing reports no assignments.
-        let lag = match group.state {
-            GroupState::Stable => lag,
-            _ => self.with_whole_topics(lag).await?,
-        };
-        let others = lag.partitions.iter();
-        let others = others.filter(|(id, it)| it.committed.is_none() && !is_changed(id));
-        let others = Vec::from_iter(others.map(|it| it.0.to_string()));
+        let others = self.partitions_at_risk(plan).await?;
         if others.is_empty() {
             return Ok(());
         }
@@ -230,6 +211,36 @@ impl Admin {
             )
             .into(),
         ))
+    }
+
+    /// The partitions outside `plan` that the members would give up in a forced reset, and that have no committed offset.
+    ///
+    /// # Errors
+    /// The errors of reading the group.
+    pub async fn partitions_at_risk(
+        &self,
+        plan: &ResetPlan,
+    ) -> Result<Vec<TopicPartition>, ClientError> {
+        let ids = std::slice::from_ref(&plan.group);
+        let mut groups = self.positions(GroupKind::Consumer, ids).await;
+        let lag = match take(&mut groups, &plan.group) {
+            Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => {
+                return Ok(Vec::new());
+            }
+            lag => lag?,
+        };
+        let group = &lag.group;
+        if !group.is_eager() || group.members.is_empty() || plan.partitions.is_empty() {
+            return Ok(Vec::new());
+        }
+        // A group that is rebalancing reports no assignments.
+        let mut lag = match group.state {
+            GroupState::Stable => lag,
+            _ => self.with_whole_topics(lag).await?,
+        };
+        (lag.partitions)
+            .retain(|id, it| it.committed.is_none() && !plan.partitions.contains_key(id));
+        Ok(lag.partitions.into_keys().collect())
     }
 
     /// Orders the reset, or asks for its progress if the order may have arrived. A repeated order could shift twice.

@@ -10,22 +10,49 @@ use super::{
     description::GroupDescription,
     kinds::GroupKind,
     list::GroupListing,
-    status::Waiting,
+    status::{GroupVerdict, Waiting},
     topics::{has_leader, partitions_in},
 };
 use crate::{Admin, ClientError, ClusterMetadata, Isolation, admin::OffsetQuery};
 
-/// A group with its position in each partition.
+/// A group with the records that wait for it in each partition.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct GroupLag {
     /// The group, with its kind, state and members.
     pub group: GroupDescription,
-    /// The partitions that have an offset or are assigned to a member, in order. [`Admin::group_lags`] adds the other
-    /// partitions of their topics.
+    /// All partitions of the topics in which the group has an offset, and those that are assigned to a member.
     pub partitions: BTreeMap<TopicPartition, PartitionLag>,
-    /// Whether the group also has offsets in topics that the caller may not describe. Only [`Admin::correct_lags`] sets it.
+    /// Whether the group also has offsets in topics that the caller may not describe.
     pub has_hidden_topics: bool,
+    /// The group's status. [Offset differences](GroupPositions::offset_differences) have none.
+    pub verdict: Option<GroupVerdict>,
+}
+
+/// The offsets of a group, and the ends of its partitions.
+///
+/// Their difference is not the group's lag, since it counts transaction markers, aborted records and topics that the group has
+/// left. [`Admin::lags_at`] finds the lag.
+#[derive(Clone, Debug)]
+pub struct GroupPositions(GroupLag);
+
+impl GroupPositions {
+    /// The group, with its kind, state and members.
+    #[must_use]
+    pub const fn group(&self) -> &GroupDescription {
+        &self.0.group
+    }
+
+    /// The partitions, in order.
+    pub fn partitions(&self) -> impl Iterator<Item = &TopicPartition> {
+        self.0.partitions.keys()
+    }
+
+    /// The end offsets minus the committed offsets, which Apache Kafka's tools print as lag.
+    #[must_use]
+    pub const fn offset_differences(&self) -> &GroupLag {
+        &self.0
+    }
 }
 
 /// The position of a group in one partition.
@@ -37,13 +64,13 @@ pub struct PartitionLag {
     pub leader_epoch: Option<i32>,
     /// The end offset (high watermark) of the partition, unless there is an error.
     pub end: Option<i64>,
-    /// The end offset minus the committed offset. For a share group it is the coordinator's count
-    /// of the records that remain. A streams group without a committed offset lags by the whole
-    /// partition, since Kafka Streams starts at the beginning.
+    /// The number of offsets from the first waiting record to the end. It is 0 if no record waits, and absent in a topic that the
+    /// group has left. For a share group it is the coordinator's count of the records that remain. A streams group without a
+    /// committed offset lags by the whole partition, since Kafka Streams starts at the beginning.
     pub lag: Option<i64>,
     /// The reason why the end offset or the lag is not known, such as `LEADER_NOT_AVAILABLE`.
     pub error: Option<ClientError>,
-    /// The first waiting record. Only [`Admin::correct_lags`] sets it.
+    /// The first waiting record. If the brokers do not report it, the lag counts from the committed offset.
     pub waiting: Waiting,
 }
 
@@ -56,7 +83,22 @@ impl PartitionLag {
             && matches!(self.waiting, Waiting::Unknown | Waiting::MaybeUnsubscribed)
     }
 
-    pub(super) fn correct(&mut self, waiting: Waiting) {
+    /// The offset of the first waiting record, if one may wait. Unless [`waiting`](Self::waiting) names the record, this is the
+    /// lowest offset that it can have.
+    #[must_use]
+    pub fn next_offset(&self) -> Option<i64> {
+        match self.waiting {
+            Waiting::Record(offset) => Some(offset),
+            Waiting::Unknown if self.lag != Some(0) => {
+                let end = self.end?;
+                let start = self.committed.or_else(|| Some(end - self.lag?));
+                Some(start.unwrap_or(0)).filter(|it| *it < end)
+            }
+            _ => None,
+        }
+    }
+
+    fn correct(&mut self, waiting: Waiting) {
         self.waiting = waiting;
         self.lag = match waiting {
             Waiting::Nothing => self.lag.map(|_| 0),
@@ -79,6 +121,7 @@ impl GroupLag {
             group,
             partitions,
             has_hidden_topics: false,
+            verdict: None,
         }
     }
 
@@ -144,19 +187,53 @@ impl Admin {
     /// The lag of groups of any kinds, as [`list_groups`](Self::list_groups) returns them.
     ///
     /// The number of requests does not grow with the number of partitions: each coordinator is
-    /// asked about up to 1,000 groups at once, and each leader gets one ListOffsets request.
+    /// asked about up to 1,000 groups at once, and each leader gets two ListOffsets requests.
     /// Partitions without a leader are not waited for.
     pub async fn group_lags(&self, groups: &[GroupListing]) -> GroupResults<GroupLag> {
-        self.group_lags_without(groups, &BTreeSet::new()).await
+        let positions = self.group_positions(groups, &BTreeSet::new()).await;
+        self.lags_at(positions).await
     }
 
-    /// Like [`group_lags`](Self::group_lags). Partitions that `absent` brokers lead count as leaderless.
-    #[doc(hidden)]
-    pub async fn group_lags_without(
+    /// Like [`group_lags`](Self::group_lags), for groups of one kind, which has the same meaning
+    /// as in [`describe_groups`](Self::describe_groups).
+    pub async fn group_lags_of(
+        &self,
+        kind: GroupKind,
+        groups: &[String],
+    ) -> GroupResults<GroupLag> {
+        let positions = self
+            .group_positions_of(kind, groups, &BTreeSet::new())
+            .await;
+        self.lags_at(positions).await
+    }
+
+    /// The lags and statuses of groups whose positions have just been read.
+    pub async fn lags_at(&self, groups: GroupResults<GroupPositions>) -> GroupResults<GroupLag> {
+        let (mut lags, mut results) = (Vec::new(), GroupResults::new());
+        for (id, positions) in groups {
+            match positions {
+                Ok(GroupPositions(lag)) => lags.push(lag),
+                Err(error) => _ = results.insert(id, Err(error)),
+            }
+        }
+        let verdicts = Box::pin(self.judge_groups(&lags)).await;
+        for (mut lag, verdict) in lags.into_iter().zip(verdicts) {
+            for (id, position) in &mut lag.partitions {
+                position.correct(verdict.waiting.get(id).copied().unwrap_or_default());
+            }
+            lag.has_hidden_topics = verdict.has_hidden_topics;
+            lag.verdict = Some(verdict);
+            results.insert(lag.group.id.clone(), Ok(lag));
+        }
+        results
+    }
+
+    /// The positions of groups of any kinds. Partitions that `absent` brokers lead count as leaderless.
+    pub async fn group_positions(
         &self,
         groups: &[GroupListing],
         absent: &BTreeSet<i32>,
-    ) -> GroupResults<GroupLag> {
+    ) -> GroupResults<GroupPositions> {
         let mut by_kind: BTreeMap<GroupKind, Vec<String>> = BTreeMap::new();
         for group in groups {
             let ids = by_kind.entry(group.kind).or_default();
@@ -167,55 +244,47 @@ impl Admin {
             requests.push(self.positions(*kind, ids));
         }
         let lags = join_all(requests).await.into_iter().flatten().collect();
-        self.with_end_offsets(lags, absent).await
+        self.measure(lags, Scope::WholeTopics, absent).await
     }
 
-    /// Like [`group_lags`](Self::group_lags), for groups of one kind, which has the same meaning
-    /// as in [`describe_groups`](Self::describe_groups). Like Apache Kafka's tools, it leaves out the partitions
-    /// that have neither an offset nor a member.
-    pub async fn group_lags_of(
+    /// Like [`group_positions`](Self::group_positions), for groups of one kind.
+    pub async fn group_positions_of(
         &self,
         kind: GroupKind,
         groups: &[String],
-    ) -> GroupResults<GroupLag> {
+        absent: &BTreeSet<i32>,
+    ) -> GroupResults<GroupPositions> {
+        let lags = self.positions(kind, groups).await;
+        self.measure(lags, Scope::WholeTopics, absent).await
+    }
+
+    /// The positions that Apache Kafka's tools show. They leave out the partitions that have neither an offset nor a member.
+    pub async fn own_group_positions(
+        &self,
+        kind: GroupKind,
+        groups: &[String],
+    ) -> GroupResults<GroupPositions> {
         let lags = self.positions(kind, groups).await;
         self.measure(lags, Scope::Own, &BTreeSet::new()).await
     }
 
-    /// Like [`group_lags_of`](Self::group_lags_of), with all partitions of the groups' topics, and with
-    /// [corrected](Self::correct_lags) lags.
-    pub async fn corrected_lags_of(
+    /// Adds the partitions that [`positions`](Self::positions) leaves out.
+    pub(super) async fn with_whole_topics(
+        &self,
+        mut lag: GroupLag,
+    ) -> Result<GroupLag, ClientError> {
+        let topics = BTreeSet::from_iter(lag.partitions.keys().map(|it| &*it.topic));
+        let metadata = self.topic_metadata(&topics).await?;
+        lag.add_uncommitted(&metadata);
+        Ok(lag)
+    }
+
+    /// The groups with their own offsets, but without end offsets.
+    pub(super) async fn positions(
         &self,
         kind: GroupKind,
         groups: &[String],
     ) -> GroupResults<GroupLag> {
-        let positions = self.positions(kind, groups).await;
-        let (mut lags, mut results) = (Vec::new(), GroupResults::new());
-        for (id, lag) in self.with_end_offsets(positions, &BTreeSet::new()).await {
-            match lag {
-                Ok(lag) => lags.push(lag),
-                Err(error) => _ = results.insert(id, Err(error)),
-            }
-        }
-        Box::pin(self.correct_lags(&mut lags)).await;
-        results.extend(lags.into_iter().map(|it| (it.group.id.clone(), Ok(it))));
-        results
-    }
-
-    /// Adds the partitions that [`group_lags_of`](Self::group_lags_of) leaves out.
-    #[doc(hidden)]
-    pub async fn with_whole_topics(&self, lag: GroupLag) -> Result<GroupLag, ClientError> {
-        let id = lag.group.id.clone();
-        let lags = GroupResults::from([(id.clone(), Ok(lag))]);
-        take(
-            &mut self.with_end_offsets(lags, &BTreeSet::new()).await,
-            &id,
-        )
-    }
-
-    /// The groups with their own offsets, but without end offsets.
-    #[doc(hidden)]
-    pub async fn positions(&self, kind: GroupKind, groups: &[String]) -> GroupResults<GroupLag> {
         let described = self.describe_groups(kind, groups);
         let (described, mut positions) = join(described, self.own_offsets(kind, groups)).await;
         let mut lags = GroupResults::new();
@@ -254,21 +323,12 @@ impl Admin {
         })
     }
 
-    #[doc(hidden)]
-    pub async fn with_end_offsets(
-        &self,
-        lags: GroupResults<GroupLag>,
-        absent: &BTreeSet<i32>,
-    ) -> GroupResults<GroupLag> {
-        self.measure(lags, Scope::WholeTopics, absent).await
-    }
-
     async fn measure(
         &self,
         mut lags: GroupResults<GroupLag>,
         scope: Scope,
         absent: &BTreeSet<i32>,
-    ) -> GroupResults<GroupLag> {
+    ) -> GroupResults<GroupPositions> {
         let mut topics = BTreeSet::new();
         for lag in lags.values().flatten() {
             topics.extend(lag.partitions.keys().map(|it| &*it.topic));
@@ -315,7 +375,8 @@ impl Admin {
                 position.lag = known.map(|(end, next)| end.saturating_sub(next));
             }
         }
-        lags
+        let lags = lags.into_iter();
+        lags.map(|(id, it)| (id, it.map(GroupPositions))).collect()
     }
 
     /// The start or end offsets of `partitions`. Those without a leader fail at once.

@@ -16,7 +16,7 @@ use ottla_types::{ErrorCode, Saturate, TopicPartition};
 use tokio::time::Instant;
 
 use super::{GroupLag, GroupListing};
-use crate::Admin;
+use crate::{Admin, ClientError};
 pub use waiting::Waiting;
 
 /// The status of a group, or of one of its partitions. A greater status is worse.
@@ -117,21 +117,18 @@ impl Admin {
     ///
     /// Apache Kafka keeps no history, so a group with both members and lag is unknown there.
     pub async fn group_statuses(&self, groups: &[GroupListing]) -> BTreeMap<String, GroupVerdict> {
-        let (mut lags, mut all) = (Vec::new(), BTreeMap::new());
-        for (id, lag) in self.group_lags(groups).await {
-            match lag {
-                Ok(lag) => lags.push(lag),
-                Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => {}
-                Err(error) => _ = all.insert(id, GroupVerdict::new(GroupStatus::Unknown, error)),
-            }
-        }
-        let verdicts = self.judge_groups(&lags).await;
-        all.extend(lags.into_iter().map(|it| it.group.id).zip(verdicts));
-        all
+        let verdict = |(id, lag): (String, Result<GroupLag, ClientError>)| match lag {
+            Ok(lag) => Some((id, lag.verdict?)),
+            Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => None,
+            Err(error) => Some((id, GroupVerdict::new(GroupStatus::Unknown, error))),
+        };
+        let lags = self.group_lags(groups).await;
+        lags.into_iter().filter_map(verdict).collect()
     }
 
-    /// Like [`group_statuses`](Self::group_statuses), for lags that [`group_lags`](Self::group_lags) has just returned. The
-    /// verdicts are in the order of `lags`.
+    /// The verdicts on groups whose [offset differences](super::GroupPositions::offset_differences) have just been read, in
+    /// the order of `lags`.
+    #[doc(hidden)]
     pub async fn judge_groups(&self, lags: &[GroupLag]) -> Vec<GroupVerdict> {
         // The commits are read after the log starts, since Kafka Streams deletes records as soon as it has committed them.
         let start = Instant::now();
@@ -148,18 +145,5 @@ impl Admin {
             None => GroupVerdict::new(GroupStatus::Unknown, "The coordinator has not answered."),
         };
         lags.iter().map(judge).collect()
-    }
-
-    /// Like [`judge_groups`](Self::judge_groups), and corrects each lag by what is [waiting](super::PartitionLag::waiting):
-    /// it then counts from the first waiting record, is 0 without one, and is absent in a topic that the group has left.
-    pub async fn correct_lags(&self, lags: &mut [GroupLag]) -> Vec<GroupVerdict> {
-        let verdicts = self.judge_groups(lags).await;
-        for (lag, verdict) in lags.iter_mut().zip(&verdicts) {
-            lag.has_hidden_topics = verdict.has_hidden_topics;
-            for (id, position) in &mut lag.partitions {
-                position.correct(verdict.waiting.get(id).copied().unwrap_or_default());
-            }
-        }
-        verdicts
     }
 }

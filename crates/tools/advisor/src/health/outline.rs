@@ -93,6 +93,7 @@ impl Health {
         }
         shown.notes.extend(self.blind_spots());
         self.fold_omissions(&mut shown.notes, &mut folded.notes);
+        self.fold_refusals(&mut shown.notes, &mut folded.notes);
         let mut others = if has_effects {
             effects(&self.observations)
         } else {
@@ -104,6 +105,20 @@ impl Health {
             others: (!others.is_empty()).then(|| others.join("\n")),
             folded,
         }
+    }
+
+    /// A missing right keeps several checks from being made, for one reason. One note names them.
+    fn fold_refusals(&self, shown: &mut Vec<String>, folded: &mut Vec<String>) {
+        let checks = self.checks.iter();
+        let refused = Vec::from_iter(checks.filter(|it| it.is_forbidden && it.skipped.is_some()));
+        let is_refusal = |note: &String| refused.iter().any(|it| it.skipped.as_ref() == Some(note));
+        if shown.iter().filter(|it| is_refusal(it)).count() < 2 {
+            return;
+        }
+        folded.extend(shown.extract_if(.., |it| is_refusal(it)));
+        let names = Vec::from_iter(refused.iter().map(|it| it.check.name()));
+        let note = format!("Your ACLs do not allow these checks: {}.", names.join(", "));
+        shown.insert(0, note);
     }
 
     /// A fault keeps several checks from being made. Their notes would bury it, so one note names the checks.

@@ -19,7 +19,7 @@ use ottla_client::{
     Admin, ClientError, Isolation,
     admin::{
         OffsetQuery,
-        groups::{GroupKind, GroupLag, GroupStatus, PartitionLag},
+        groups::{GroupKind, GroupLag, GroupPositions, GroupResults, GroupStatus, PartitionLag},
         quotas::Quotas,
         transactions::{ProducerState, TransactionFilter},
     },
@@ -114,19 +114,25 @@ async fn watch(
         Ok(Some(diagnosis)) = without_coordinator(admin, group) => return Ok(diagnosis),
     };
     let mut earlier = None;
-    if now.is_mirror() {
-        return Ok(mirror::explain(&now).completed(admin, Skipped::default()));
+    let first = now.offset_differences();
+    if first.is_mirror() {
+        return Ok(mirror::explain(first).completed(admin, Skipped::default()));
     }
     let (mut skipped, mut earlier_waits) = (Skipped::default(), queue::Waits::new());
-    let is_behind = now.partitions.values().any(|it| it.lag != Some(0));
-    if is_behind && !now.group.members.is_empty() && !interval.is_zero() {
+    let may_be_behind = first.partitions.values().any(|it| it.lag != Some(0));
+    if may_be_behind && !first.group.members.is_empty() && !interval.is_zero() {
         let start = Instant::now();
-        earlier_waits = queue::waits(admin, &now, &mut skipped).await;
+        earlier_waits = queue::waits(admin, first, &mut skipped).await;
         sleep(interval).await;
-        let later = sample(admin, absent, now.group.kind, group).await?;
-        earlier = Some((std::mem::replace(&mut now, later), start.elapsed()));
+        let later = sample(admin, absent, first.group.kind, group).await?;
+        earlier = Some((first.clone(), start.elapsed()));
+        now = later;
     }
-    let verdict = (admin.correct_lags(std::slice::from_mut(&mut now)).await).pop();
+    let now = result_for(
+        group,
+        admin.lags_at([(group.to_owned(), Ok(now))].into()).await,
+    )?;
+    let verdict = now.verdict.clone();
     let mut facts = gather(admin, now, earlier, &mut skipped).await;
     let lost = verdict.iter().flat_map(|it| &it.partitions);
     facts.lost = (lost.filter(|it| *it.1 == GroupStatus::Lost))
@@ -188,8 +194,12 @@ async fn gather_share_topics(admin: &Admin, facts: &mut Facts, skipped: &mut Ski
     }
 }
 
-/// The lag of a group of any kind. Listing the groups instead would need every broker to answer.
-async fn find(admin: &Admin, absent: &BTreeSet<i32>, group: &str) -> Result<GroupLag, ClientError> {
+/// The positions of a group of any kind. Listing the groups instead would need every broker to answer.
+async fn find(
+    admin: &Admin,
+    absent: &BTreeSet<i32>,
+    group: &str,
+) -> Result<GroupPositions, ClientError> {
     for kind in [
         GroupKind::Consumer,
         GroupKind::Share,
@@ -213,12 +223,15 @@ async fn sample(
     absent: &BTreeSet<i32>,
     kind: GroupKind,
     group: &str,
-) -> Result<GroupLag, ClientError> {
-    let positions = admin.positions(kind, &[group.to_owned()]).await;
-    let mut lags = admin.with_end_offsets(positions, absent).await;
+) -> Result<GroupPositions, ClientError> {
+    let ids = [group.to_owned()];
+    result_for(group, admin.group_positions_of(kind, &ids, absent).await)
+}
+
+fn result_for<T>(group: &str, mut results: GroupResults<T>) -> Result<T, ClientError> {
     let missing = || Err(ClientError::api(ErrorCode::GROUP_ID_NOT_FOUND));
-    let lag = lags.remove(group).unwrap_or_else(missing);
-    lag.map_err(|error| match error {
+    let result = results.remove(group).unwrap_or_else(missing);
+    result.map_err(|error| match error {
         ClientError::Timeout(cause) => {
             let text = format!(
                 "The coordinator of group {} does not answer. {cause}",

@@ -350,7 +350,8 @@ impl Facts {
 
     fn stalled(&self, worst: &Behind<'_>, names: &str, scope: &str) -> Finding {
         let group = &*self.now.group.id;
-        let offset = worst.position.committed.unwrap_or_default().to_string();
+        let next = worst.position.next_offset().unwrap_or_default();
+        let offset = next.to_string();
         let verdict = match worst.progress.consumed > 0.0 {
             true => {
                 "keeps up in other partitions, so it may have paused this one, or fail on a record"
@@ -380,7 +381,7 @@ impl Facts {
         } else if self.points_to_record(worst) {
             finding.step(
                 &self.reset_purpose("If its log names this record, preview skipping it"),
-                &self.reset("--shift-by 1"),
+                &self.reset(&format!("--to-offset {}", next + 1)),
                 &[group, scope],
             )
         } else {

@@ -146,7 +146,7 @@ fn a_skip_needs_evidence_against_one_record() {
         facts.is_cluster_sound = true;
         change(&mut facts);
         let text = explain(&facts).to_string();
-        let skips = text.contains("'--group=-g 1' --reset-offsets --topic t:1 --shift-by 1");
+        let skips = text.contains("'--group=-g 1' --reset-offsets --topic t:1 --to-offset 8");
         assert!(!skips || text.contains("or add --force"), "{text}");
         skips
     };

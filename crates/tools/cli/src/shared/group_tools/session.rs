@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use ottla_client::{
     Admin, ClientError, ErrorCode,
-    admin::groups::{GroupKind, GroupLag, GroupResults, ResetError},
+    admin::groups::{GroupKind, GroupLag, GroupPositions, GroupResults, ResetError},
 };
 use ottla_types::text::Escaped;
 
@@ -187,10 +187,11 @@ impl<'a> Session<'a> {
     /// The lags for `--describe`. Under the names of Apache Kafka's tools they are plain differences of offsets.
     pub(crate) async fn lags(&self, kind: GroupKind, ids: &[String]) -> GroupResults<GroupLag> {
         if self.io.err.is_ottla() {
-            self.admin.corrected_lags_of(kind, ids).await
-        } else {
-            self.admin.group_lags_of(kind, ids).await
+            return self.admin.group_lags_of(kind, ids).await;
         }
+        let differences = |it: GroupPositions| it.offset_differences().clone();
+        let groups = self.admin.own_group_positions(kind, ids).await.into_iter();
+        groups.map(|(id, it)| (id, it.map(differences))).collect()
     }
 
     /// Prints a line on standard output, or on standard error if the output is JSON.
