@@ -206,7 +206,7 @@ impl Coordinator {
                 (Rule::Shift { by, start, end }, Some(former)) => {
                     step.offset = former.saturating_add(by).min(end.max(former)).max(start);
                 }
-                (Rule::Expect(expected), former) if former != Some(expected) => {
+                (Rule::Expect(expected), former) if former.unwrap_or(-1) != expected => {
                     return Err(Failure::Moved);
                 }
                 _ => {}

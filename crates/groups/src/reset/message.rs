@@ -4,7 +4,7 @@
 //! request      version 0: int8, starts: bool, id of the reset: int64
 //! a partition  no tag: set the offset; -1 stands for no offset
 //!              1: int8, by, start, end: int64    shift the committed offset, if there is one, within these limits
-//!              2: int8, expected: int64          refuse the whole reset unless this offset is committed
+//!              2: int8, expected: int64          refuse the whole reset unless this offset is committed; -1 stands for no offset
 //! response     version 0: int8, status: int8, and by status:
 //!              0 unknown   reason: string
 //!              1 refused   error: int16, reason: string
