@@ -192,6 +192,7 @@ extensions! {
         RESERVED_ID_SUBJECT: &str = "ottla-reserved-id", "The subject that holds a schema id briefly during an import, so that new ids follow it.";
         EVENT_STREAM: &str = "ottla-event-stream", "The library name of the REST proxy's event streams. They follow a repartition, so it does not wait for them.";
         REMOTE_TOPIC_HEADER: &str = "ottla.remote.topic.id", "The record header with the id of the topic that a mirror's translated offset refers to.";
+        DEAD_LETTER_TOPIC_HEADER: &str = "ottla.dlq.topic.id", "The header of a share group's dead letter with the id of the topic that has the failed record.";
     }
 
     "Files":

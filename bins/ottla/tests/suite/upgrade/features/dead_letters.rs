@@ -27,7 +27,18 @@ fn check_letters(server: &Server, offsets: &[i64]) {
     };
     let properties = ["print.headers=true", "print.key=true"];
     let letters = consume(server, "dlq.jobs", offsets.len(), &properties);
-    assert_eq!(letters, String::from_iter(offsets.iter().map(letter)));
+    // Only the letters that this release writes have the topic's id.
+    let without_id = |line: &str| {
+        let (headers, rest) = line.split_once('\t').unwrap();
+        format!(
+            "{}\t{rest}\n",
+            headers.split(",ottla.dlq.topic.id:").next().unwrap()
+        )
+    };
+    assert_eq!(
+        String::from_iter(letters.lines().map(without_id)),
+        String::from_iter(offsets.iter().map(letter))
+    );
 }
 
 /// Checks that the waiting record gets its letter, and that no acknowledged record is delivered again.

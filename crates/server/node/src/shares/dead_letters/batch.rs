@@ -7,7 +7,9 @@ use ottla_records::{
     RecordView,
 };
 use ottla_shares::DeadLetter;
-use ottla_types::{ErrorCode, Mono, Now, Offset, WallMs};
+use ottla_types::{
+    ErrorCode, Mono, Now, Offset, WallMs, extensions::names::DEAD_LETTER_TOPIC_HEADER,
+};
 use tracing::debug;
 
 use super::shared_of;
@@ -204,6 +206,7 @@ impl Writer<'_> {
             letter.delivery_count.into(),
         ];
         let [partition, offset, delivery_count] = numbers.map(|number: i64| number.to_string());
+        let topic_id = shared.key.topic_id.to_string();
         let headers = [
             ("__dlq.errors.topic", shared.partition.topic()),
             ("__dlq.errors.partition", &partition),
@@ -211,6 +214,7 @@ impl Writer<'_> {
             ("__dlq.errors.group", &shared.key.group),
             ("__dlq.errors.delivery.count", &delivery_count),
             ("__dlq.errors.message", letter.cause.message()),
+            (DEAD_LETTER_TOPIC_HEADER, &topic_id),
         ];
         let headers = headers.map(|(key, value)| Header {
             key: key.as_bytes(),

@@ -115,6 +115,12 @@ fn rejected_records_and_those_at_the_limit_get_letters() {
     assert_eq!(member.fetch(&mut node, &[]), [(2, 2, 2)]);
     // The end of the session releases the record, and its letter is still written.
     member.close(&mut node);
+    let id = node
+        .node()
+        .image()
+        .topics()
+        .id_of("orders")
+        .expect("a topic");
     let headers = |offset, count, message| {
         let headers = format!(
             "topic=orders|partition=0|offset={offset}|group=g|delivery.count={count}|message={message}"
@@ -122,6 +128,7 @@ fn rejected_records_and_those_at_the_limit_get_letters() {
         headers
             .split('|')
             .map(|it| format!("__dlq.errors.{it}"))
+            .chain([format!("ottla.dlq.topic.id={id}")])
             .collect()
     };
     let expected = [
