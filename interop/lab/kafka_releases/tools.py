@@ -66,8 +66,10 @@ COMMANDS = [
 REFUSED = ("--topology", "--id 7")
 # The commands that print times, sizes, paths or Ottla's own APIs. Only their exit codes are compared.
 VARYING = ("producer-perf-test", "cluster api-versions", "metadata-quorum", "log-dirs", "transactions")
-# Ports, ids, epochs of the metadata, and the lines of logs and stack traces.
-NOISE = re.compile(r"(?<=127\.0\.0\.1:)\d+|(?<=TopicId: )\S+|(?<=Epoch: )\d+|^\[\d{4}-.*\n|^\s+(at |\.\.\. ).*\n", re.MULTILINE)
+# Ports, ids, epochs of the metadata, the header that Ottla adds to dead letters, and the lines of logs and stack traces.
+NOISE = re.compile(
+    r"(?<=127\.0\.0\.1:)\d+|(?<=TopicId: )\S+|(?<=Epoch: )\d+|,ottla\.dlq\.topic\.id:\S+|^\[\d{4}-.*\n|^\s+(at |\.\.\. ).*\n", re.MULTILINE
+)
 
 
 def run(cache: Path, ottla: Path, work: Path, table: Table) -> None:

@@ -7,17 +7,13 @@
 //! ```no_run
 //! use std::time::Duration;
 //!
-//! use ottla_operations::records::{Budget, Direction, Filter, Plan, Range, Scan, SearchKind, Topic};
+//! use ottla_operations::records::{Budget, Direction, Filter, Scan, Search, SearchKind, Topic};
 //!
 //! # async fn search(admin: &ottla_client::Admin) -> Result<(), Box<dyn std::error::Error>> {
 //! let topic = Topic::open(admin, "orders").await?;
-//! let mut ranges = Vec::new();
-//! for (partition, bounds) in topic.bounds(&[0, 1, 2]).await {
-//!     let bounds = bounds?;
-//!     ranges.push(Range::new(partition, bounds.start, bounds.stable, bounds.stable));
-//! }
-//! let mut plan = Plan::new(ranges, Direction::Backward);
-//! plan.filter = Filter::new(SearchKind::Json, "customer.id=42 and total>499")?;
+//! let mut search = Search::new(Direction::Backward);
+//! search.filter = Filter::new(SearchKind::Json, "customer.id=42 and total>499")?;
+//! let plan = search.resolve(&topic, &[0, 1, 2]).await?.into_complete_plan();
 //! let budget = Budget::new(100, 1 << 30, Duration::from_secs(30));
 //! for record in Scan::new(topic, plan, budget).collect(usize::MAX).await?.records {
 //!     print!("{}", record.json_line("orders"));
@@ -37,6 +33,7 @@ mod problems;
 mod query;
 mod record;
 mod scan;
+mod search;
 mod selector;
 mod source;
 #[cfg(test)]
@@ -52,6 +49,7 @@ pub use lane::{Direction, Range};
 pub use problems::Problems;
 pub use record::{Content, Headers, Keep, Marks, Record, Transaction};
 pub use scan::{Budget, Outcome, Plan, Scan, Step, Stop};
-pub use time::{TIME_HINT, parse_time};
+pub use search::{Resolved, Search};
+pub use time::{InvalidTime, parse_time};
 pub use topic::{Bounds, Topic};
 pub use unexamined::Unexamined;

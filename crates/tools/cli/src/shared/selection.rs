@@ -4,34 +4,22 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use jiff::Timestamp;
 use ottla_client::{Admin, ClientError, ErrorCode, Isolation, OffsetSpec, TopicPartition};
-use ottla_operations::records::{TIME_HINT, parse_time};
+use ottla_operations::records::parse_time;
 use ottla_types::text::{Quoted, counted};
 
 use super::waiting::PAGE;
 use crate::{args::options::Parsed, java::exception::Exception};
 
-/// A smaller number is more likely meant as seconds, as a date or as an age.
-const LEAST_MILLIS: i64 = 100_000_000_000;
-
 /// The milliseconds since the epoch that the value of `--option` stands for. The error is a sentence.
 pub(crate) fn time(option: &str, text: &str, now_ms: i64) -> Result<i64, String> {
-    let invalid = || format!("{} is not valid for --{option}. {TIME_HINT}", Quoted(text));
-    parse_time(text, now_ms).ok_or_else(invalid)
+    parse_time(text, now_ms)
+        .map_err(|error| format!("{} is not valid for --{option}. {error}", Quoted(text)))
 }
 
 /// The [`time`] of an option, if it is given.
 pub(crate) fn time_of(parsed: &Parsed, option: &str) -> Result<Option<i64>, Exception> {
     let now = Timestamp::now().as_millisecond();
     let text = parsed.value(option)?;
-    let is_small = |it: &&str| {
-        it.trim()
-            .parse()
-            .is_ok_and(|it| (1..LEAST_MILLIS).contains(&it))
-    };
-    if let Some(text) = text.filter(is_small) {
-        let reason = "as milliseconds since the epoch, it is before 1974. Add a unit, as in 30m, or write a date, as in 2026-03-01";
-        return Err(invalid(option, text, reason));
-    }
     let found = text.map(|it| time(option, it, now));
     found.transpose().map_err(Exception::illegal_argument)
 }

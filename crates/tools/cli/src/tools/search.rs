@@ -7,16 +7,11 @@ use std::{ffi::OsString, io::ErrorKind, time::Duration};
 
 use clap::CommandFactory as _;
 use jiff::Timestamp;
-use ottla_client::{ClientError, ErrorCode, Isolation, OffsetSpec, admin::OffsetQuery};
-use ottla_operations::records::{
-    Budget, Direction, Plan, Problems, Range, Scan, Step, Stop, Topic,
-};
+use ottla_client::ErrorCode;
+use ottla_operations::records::{Budget, Plan, Scan, Search, Step, Stop, Topic};
 use ottla_types::{Saturate, text::Escaped};
 
-use self::{
-    options::{Arguments, Search},
-    progress::Progress,
-};
+use self::{options::Arguments, progress::Progress};
 use crate::{
     args::syntax::{Syntax, parse_clap},
     io::Io,
@@ -128,7 +123,14 @@ async fn execute(arguments: &Arguments, search: &Search, io: &Io) -> Result<i32,
     } else {
         stop
     };
-    Ok(conclude(&scan, stop, search, progress.matches, io))
+    Ok(conclude(
+        &scan,
+        stop,
+        arguments,
+        search,
+        progress.matches,
+        io,
+    ))
 }
 
 fn unwritable(error: std::io::Error) -> Exception {
@@ -136,7 +138,14 @@ fn unwritable(error: std::io::Error) -> Exception {
 }
 
 /// Prints what limits the meaning of the result, and returns the exit code.
-fn conclude(scan: &Scan<Topic>, stop: Stop, search: &Search, matches: u64, io: &Io) -> i32 {
+fn conclude(
+    scan: &Scan<Topic>,
+    stop: Stop,
+    arguments: &Arguments,
+    search: &Search,
+    matches: u64,
+    io: &Io,
+) -> i32 {
     let note = |text: &str| io.err.line(Escaped(text));
     for path in scan.missing_fields() {
         note(&format!(
@@ -146,10 +155,10 @@ fn conclude(scan: &Scan<Topic>, stop: Stop, search: &Search, matches: u64, io: &
     if let Some(reading) = search.filter.reading().filter(|_| matches == 0) {
         note(&reading);
     }
-    if search.resembles_query && matches == 0 {
+    if arguments.resembles_query() && matches == 0 {
         note("The text looks like a query. To search for it as one, replace --text with --json.");
     }
-    if search.since.or(search.until).is_some() {
+    if search.has_times() {
         let time = |ms: Option<i64>, open: &str| {
             let time = ms.and_then(|it| Timestamp::from_millisecond(it).ok());
             time.map_or_else(|| open.to_owned(), |it| it.to_string())
@@ -176,68 +185,12 @@ fn conclude(scan: &Scan<Topic>, stop: Stop, search: &Search, matches: u64, io: &
 /// Looks up the offsets to read. Fails if no partition can be read.
 async fn plan(topic: &Topic, arguments: &Arguments, search: &Search) -> Result<Plan, Exception> {
     let partitions = &arguments.selected_partitions(topic.partition_count())?;
-    let offsets_at = async |time: Option<i64>| match time {
-        Some(time) => {
-            let query = OffsetQuery::Timestamp(time);
-            let offsets = topic.offsets(partitions, query, Isolation::ReadUncommitted);
-            // A partition without a record from that time on has nothing to read after it.
-            let offsets = offsets.await.into_iter();
-            Vec::from_iter(offsets.map(|it| it.map(|offset| offset.or(Some(i64::MAX)))))
-        }
-        None => vec![Ok(None); partitions.len()],
-    };
-    // The bounds come first, so that a record that arrives in between is beyond them.
-    let bounds = topic.bounds(partitions).await;
-    if let Some(Offset::At(offset)) = arguments.offset {
-        // A partition that cannot be read may have the offset.
-        let ends = bounds
-            .values()
-            .map(|it| it.as_ref().map_or(i64::MAX, |it| it.end));
-        selection::check_start(offset, ends)?;
+    let resolved = search.resolve(topic, partitions).await?;
+    // A partition that cannot be read may have the offset.
+    if let Some(Offset::At(offset)) = arguments.offset
+        && resolved.bounds.len() == partitions.len()
+    {
+        selection::check_start(offset, resolved.bounds.values().map(|it| it.end))?;
     }
-    let lows = offsets_at(search.since).await;
-    let highs = offsets_at(search.until.filter(|_| arguments.assume_ordered)).await;
-    let (mut ranges, mut problems, mut failure) = (Vec::new(), Problems::default(), None);
-    for (((partition, bounds), low), high) in bounds.into_iter().zip(lows).zip(highs) {
-        let known: Result<_, ClientError> = bounds.and_then(|it| Ok((it, low?, high?)));
-        match known {
-            Ok((bounds, low, high)) => {
-                let high = high.unwrap_or(i64::MAX);
-                let mut end = bounds.end;
-                if !arguments.reads_uncommitted() {
-                    end = bounds.stable;
-                    if high > end {
-                        problems.add_open_transaction(partition, bounds);
-                    }
-                }
-                let first = match arguments.offset {
-                    Some(Offset::At(offset)) => offset,
-                    Some(Offset::Spec(OffsetSpec::Latest)) => end,
-                    _ => 0,
-                };
-                let low = low.unwrap_or(0).max(first).clamp(bounds.start, end);
-                ranges.push(Range::new(
-                    partition,
-                    low,
-                    high.clamp(low, end),
-                    bounds.stable,
-                ));
-            }
-            Err(error) => {
-                problems.add(partition, error.to_string());
-                failure.get_or_insert(error);
-            }
-        }
-    }
-    if let Some(error) = failure.filter(|_| ranges.is_empty()) {
-        return Err(error.into());
-    }
-    let direction = match arguments.newest_first || arguments.last.is_some() {
-        true => Direction::Backward,
-        false => Direction::Forward,
-    };
-    let mut plan = Plan::new(ranges, direction);
-    (plan.filter, plan.problems) = (search.filter.clone(), problems);
-    plan.shows_aborted = arguments.reads_uncommitted();
-    Ok(plan)
+    Ok(resolved.into_complete_plan())
 }

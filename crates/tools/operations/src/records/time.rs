@@ -2,35 +2,45 @@
 
 use jiff::{Timestamp, civil::DateTime, tz::TimeZone};
 
-/// A sentence that lists the forms that [`parse_time`] reads.
-pub const TIME_HINT: &str = "Enter a time from 1970 on: an age such as 90s, 15m, 1h30m or 7d; \
-    2026-03-01 14:30 in UTC; 2026-03-01T14:30+01:00; or milliseconds since the epoch.";
+use crate::units;
 
-const UNITS: [(&str, i64); 7] = [
-    ("ms", 1),
-    ("s", 1000),
-    ("m", 60_000),
-    ("min", 60_000),
-    ("h", 3_600_000),
-    ("d", 86_400_000),
-    ("w", 604_800_000),
-];
+/// A smaller number is more likely meant as seconds, as a date or as an age.
+const LEAST_MILLIS: i64 = 100_000_000_000;
+
+/// A text that [`parse_time`] refuses. The message says what to write instead.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidTime {
+    /// The text has none of the forms.
+    #[error(
+        "Enter a time from 1970 on: an age such as 90s, 15m, 1h30m or 7d; 2026-03-01 14:30:00 in UTC; \
+         2026-03-01T14:30:00+01:00; or milliseconds since the epoch."
+    )]
+    Malformed,
+    /// The text is a small number.
+    #[error(
+        "As milliseconds since the epoch, it is before 1974. Add a unit, as in 30m, or write a date, as in 2026-03-01."
+    )]
+    Doubtful,
+}
 
 /// The milliseconds since the epoch that `text` stands for. An age, such as `1h`, counts back from
 /// `now_ms`. A time without an offset is in UTC.
-pub fn parse_time(text: &str, now_ms: i64) -> Option<i64> {
+pub fn parse_time(text: &str, now_ms: i64) -> Result<i64, InvalidTime> {
     let text = text.trim();
     if let Some(age) = age(text) {
-        return Some(now_ms.saturating_sub(age).max(0));
+        return Ok(now_ms.saturating_sub(age).max(0));
     }
     let in_utc = || {
         let civil = text.trim_end_matches(" UTC").parse::<DateTime>().ok()?;
         TimeZone::UTC.to_timestamp(civil).ok()
     };
-    let time = || text.parse::<Timestamp>().ok().or_else(in_utc);
-    let millis = text.parse().ok().or_else(|| Some(time()?.as_millisecond()));
+    let millis = match text.parse() {
+        Ok(1..LEAST_MILLIS) => return Err(InvalidTime::Doubtful),
+        Ok(millis) => Some(millis),
+        Err(_) => (text.parse().ok().or_else(in_utc)).map(Timestamp::as_millisecond),
+    };
     // ListOffsets gives negative timestamps other meanings.
-    millis.filter(|millis| *millis >= 0)
+    millis.filter(|it| *it >= 0).ok_or(InvalidTime::Malformed)
 }
 
 /// The milliseconds of `1h30m`, `-1h`, `1h ago` or `now`.
@@ -39,19 +49,9 @@ fn age(text: &str) -> Option<i64> {
         return Some(0);
     }
     let text = text.strip_prefix('-').unwrap_or(text);
-    let mut rest = text.strip_suffix(" ago").unwrap_or(text);
-    let mut sum = None;
-    while !rest.is_empty() {
-        let (number, tail) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit())?);
-        let tail = tail.trim_start();
-        let end = tail.find(|c: char| !c.is_ascii_alphabetic());
-        let (unit, tail) = tail.split_at(end.unwrap_or(tail.len()));
-        let (_, factor) = UNITS.iter().find(|(name, _)| *name == unit)?;
-        let part = number.parse::<i64>().ok()?.checked_mul(*factor)?;
-        sum = Some(part.checked_add(sum.unwrap_or(0))?);
-        rest = tail.trim_start();
-    }
-    sum
+    units::sum(text.strip_suffix(" ago").unwrap_or(text), |unit| {
+        units::milliseconds_in(if unit == "m" { "min" } else { unit })
+    })
 }
 
 #[cfg(test)]
@@ -72,13 +72,27 @@ mod tests {
             "1h30m",
             "-1h 30min",
             "5400 s ago",
+            "1.5 h ago",
         ] {
-            assert_eq!(parse_time(text, TIME + 5_400_000), Some(TIME), "{text}");
+            assert_eq!(parse_time(text, TIME + 5_400_000), Ok(TIME), "{text}");
         }
-        assert_eq!(parse_time("9999w", TIME), Some(0));
-        for text in ["", "-", "-1", "h", "1M", "1.5h", "1h30", "1969-01-01"] {
-            assert_eq!(parse_time(text, TIME), None, "{text}");
+        assert_eq!(parse_time("9999w", TIME), Ok(0));
+        for text in [
+            "",
+            "-",
+            "-1",
+            "h",
+            "1M",
+            "1h30",
+            "1969-01-01",
+            "9223372036854775807d",
+        ] {
+            assert_eq!(
+                parse_time(text, TIME),
+                Err(InvalidTime::Malformed),
+                "{text}"
+            );
         }
-        assert_eq!(parse_time("9223372036854775807d", TIME), None);
+        assert_eq!(parse_time("1700000000", TIME), Err(InvalidTime::Doubtful));
     }
 }

@@ -7,7 +7,11 @@ pub(crate) fn json_query(data: &[u8]) {
     let mut parts = data.splitn(2, |byte| *byte == b'\n');
     let query = String::from_utf8_lossy(parts.next().unwrap_or_default());
     let value = parts.next().unwrap_or_default();
-    assert!(parse_time(&query, 1 << 40).is_none_or(|time| time >= 0));
+    assert!(
+        parse_time(&query, 1 << 40)
+            .ok()
+            .is_none_or(|time| time >= 0)
+    );
     match Filter::new(SearchKind::Json, &query) {
         Ok(filter) => {
             assert_eq!(filter.reading().is_none(), query.is_empty());

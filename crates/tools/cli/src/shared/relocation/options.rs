@@ -42,24 +42,12 @@ pub(crate) struct Options {
 
 /// A whole number with an optional unit. `K`, `M` and `G` alone are powers of 1024.
 pub(crate) fn rate(text: &str) -> Result<u64, String> {
-    let text = text.trim().trim_end_matches("/s");
-    let digits = text.find(|it: char| !it.is_ascii_digit());
-    let (number, unit) = text.split_at(digits.unwrap_or(text.len()));
-    let factor: Option<u64> = match &*unit.trim().to_ascii_lowercase() {
-        "" | "b" => Some(1),
-        "k" | "kib" => Some(1 << 10),
-        "m" | "mib" => Some(1 << 20),
-        "g" | "gib" => Some(1 << 30),
-        "kb" => Some(1_000),
-        "mb" => Some(1_000_000),
-        "gb" => Some(1_000_000_000),
-        _ => None,
-    };
-    let rate = factor.and_then(|factor| factor.checked_mul(number.parse().ok()?));
-    rate.filter(|rate| (1..=i64::MAX.cast_unsigned()).contains(rate))
-        .ok_or_else(|| {
-            "expected a positive whole number of bytes, such as 1048576, 20MB or 1GiB".to_owned()
-        })
+    let bare = text.trim().trim_end_matches("/s").parse().ok();
+    let rate = bare.or_else(|| ottla_operations::units::Quantity::ByteRate.parse(text));
+    let rate = rate.filter(|rate| *rate > 0).map(i64::cast_unsigned);
+    rate.ok_or_else(|| {
+        "expected a positive whole number of bytes, such as 1048576, 20MB or 1GiB".to_owned()
+    })
 }
 
 #[cfg(test)]
@@ -71,12 +59,12 @@ mod tests {
         for (text, expected) in [
             ("7", 7),
             ("20MB", 20_000_000),
-            ("2k", 2048),
+            ("1.5k", 1536),
             ("1 GiB/s", 1 << 30),
         ] {
             assert_eq!(rate(text), Ok(expected));
         }
-        for text in ["", "0", "-1", "1.5M", "M", "5x", "99999999999G"] {
+        for text in ["", "0", "-1", "M", "5x", "99999999999G"] {
             assert!(rate(text).is_err(), "{text}");
         }
     }

@@ -3,7 +3,7 @@
 use clap::{Parser, value_parser};
 use jiff::Timestamp;
 use ottla_backup::restore::Options;
-use ottla_operations::records::{TIME_HINT, parse_time};
+use ottla_operations::records::{InvalidTime, parse_time};
 use ottla_types::Uuid;
 
 use crate::{
@@ -76,8 +76,8 @@ pub(super) struct Arguments {
     pub(super) output: Format,
 }
 
-fn time(text: &str) -> Result<i64, &'static str> {
-    parse_time(text, Timestamp::now().as_millisecond()).ok_or(TIME_HINT)
+fn time(text: &str) -> Result<i64, InvalidTime> {
+    parse_time(text, Timestamp::now().as_millisecond())
 }
 
 fn setting(text: &str) -> Result<(String, String), &'static str> {

@@ -7,9 +7,10 @@ use clap::{
     builder::{NonEmptyStringValueParser, PossibleValuesParser, TypedValueParser},
     value_parser,
 };
+use ottla_client::OffsetSpec;
 use ottla_config::Properties;
 use ottla_operations::{
-    records::{Filter, SearchKind},
+    records::{Direction, Filter, Search, SearchKind},
     schemas::{Codec, Decoder, Notation, Part, Reading},
 };
 use ottla_types::Saturate;
@@ -69,7 +70,7 @@ pub(super) struct Arguments {
     until: Option<String>,
     /// Stop each partition at its first record from --until on, and miss older records that were written after it
     #[arg(long, requires = "until")]
-    pub(super) assume_ordered: bool,
+    assume_ordered: bool,
     /// Only these partitions, such as 0,4-7
     #[arg(long, short, alias = "partition", value_name = "LIST", value_delimiter = ',', value_parser = partition_range)]
     partitions: Vec<RangeInclusive<i32>>,
@@ -96,7 +97,7 @@ pub(super) struct Arguments {
     notation: Option<Notation>,
     /// Begin with the newest records
     #[arg(long)]
-    pub(super) newest_first: bool,
+    newest_first: bool,
     /// Stop after this many matches
     #[arg(long, short = 'n', value_name = "COUNT", value_parser = value_parser!(u64).range(1..))]
     pub(super) max_messages: Option<u64>,
@@ -108,22 +109,28 @@ pub(super) struct Arguments {
     pub(super) quiet: bool,
 }
 
-/// The condition and the times, after their checks.
-pub(super) struct Search {
-    pub(super) filter: Filter,
-    /// Whether the value of `--text` is also a valid JSON query.
-    pub(super) resembles_query: bool,
-    pub(super) since: Option<i64>,
-    pub(super) until: Option<i64>,
-}
-
 impl Arguments {
     pub(super) fn search(&self, now_ms: i64) -> Result<Search, String> {
         let time = |option: &str, text: &Option<String>| {
             let parse = |text: &str| selection::time(option, text, now_ms);
             text.as_deref().map(parse).transpose()
         };
-        let (since, until) = (time("since", &self.since)?, time("until", &self.until)?);
+        let mut search = Search::new(match self.newest_first || self.last.is_some() {
+            true => Direction::Backward,
+            false => Direction::Forward,
+        });
+        search.since = time("since", &self.since)?;
+        search.until = time("until", &self.until)?;
+        if search.times().is_empty() {
+            return Err("--since must be earlier than --until.".to_owned());
+        }
+        search.assumes_order = self.assume_ordered;
+        search.shows_aborted = self.isolation_level == "read_uncommitted";
+        search.first_offset = match self.offset {
+            Some(Offset::At(offset)) => offset,
+            Some(Offset::Spec(OffsetSpec::Latest)) => i64::MAX,
+            _ => 0,
+        };
         let text_kind = self.part.as_deref().and_then(SearchKind::named);
         let conditions = [
             (text_kind.unwrap_or(SearchKind::Text), &self.text),
@@ -133,28 +140,15 @@ impl Arguments {
         ];
         let filter = (conditions.into_iter())
             .find_map(|(kind, query)| Some(Filter::new(kind, query.as_ref()?)));
-        let mut filter = filter
-            .transpose()
-            .map_err(|it| it.to_string())?
-            .unwrap_or_default();
-        if since.is_some() || until.is_some() {
-            let times = since.unwrap_or(0)..until.unwrap_or(i64::MAX);
-            if times.is_empty() {
-                return Err("--since must be earlier than --until.".to_owned());
-            }
-            filter = filter.within(times);
-        }
-        let in_values = matches!(text_kind, None | Some(SearchKind::ValueText));
-        let text = self
-            .text
-            .as_deref()
-            .filter(|it| in_values && !it.is_empty());
-        Ok(Search {
-            filter,
-            resembles_query: text.is_some_and(|it| Filter::new(SearchKind::Json, it).is_ok()),
-            since,
-            until,
-        })
+        let filter = filter.transpose().map_err(|it| it.to_string())?;
+        search.filter = filter.unwrap_or_default();
+        Ok(search)
+    }
+
+    /// Whether `--text` is looked for in values, and is also a valid JSON query.
+    pub(super) fn resembles_query(&self) -> bool {
+        matches!(self.part.as_deref(), None | Some("value"))
+            && (self.text.as_ref()).is_some_and(|it| Filter::new(SearchKind::Json, it).is_ok())
     }
 
     /// The decoder that the options ask for. `properties` are those of the Kafka client.
@@ -187,10 +181,6 @@ impl Arguments {
             }
         }
         Ok(decoder.notation(self.notation.clone().unwrap_or_else(Notation::readable)))
-    }
-
-    pub(super) fn reads_uncommitted(&self) -> bool {
-        self.isolation_level == "read_uncommitted"
     }
 
     /// The selected partitions in ascending order, of a topic that has `count`.
