@@ -47,6 +47,7 @@ mod plan;
 mod planner;
 mod restrictions;
 mod run;
+mod shortage;
 mod space;
 #[cfg(test)]
 mod tests;
@@ -63,6 +64,7 @@ pub use layout::{BrokerLayout, Layout, PartitionLayout};
 use ottla_client::{Admin, ClientError};
 use ottla_types::{TopicPartition, text::counted};
 pub use plan::{BrokerChange, Goal, Load, Measure, Move, Plan, Skew};
+pub use shortage::Shortage;
 use thiserror::Error;
 
 pub use throttle::DEFAULT_THROTTLE;
@@ -119,20 +121,9 @@ pub enum BalanceError {
         /// Number of brokers that keep a replica of it or can take one.
         brokers: usize,
     },
-    /// A replica has nowhere to go.
-    #[error(
-        "{partition} has {replicas} replicas, but only {} can hold one. Add a broker, reopen a drained or cordoned one, or \
-         lower the replication factor of each such topic with `ottla balance --topics NAME --replication-factor {brokers} --execute`.",
-        counted(*.brokers, "broker")
-    )]
-    TooFewBrokers {
-        /// The partition.
-        partition: TopicPartition,
-        /// Its replication factor.
-        replicas: usize,
-        /// Number of brokers that keep a replica of it or can take one.
-        brokers: usize,
-    },
+    /// Replicas have nowhere to go.
+    #[error(transparent)]
+    TooFewBrokers(Box<Shortage>),
     /// A partition has to move, but there is no leader to copy it from.
     #[error(
         "{0} has no leader, so it cannot be copied. Start one of its brokers, or repair its disk."

@@ -14,6 +14,9 @@ use ottla_types::{
 use super::PartitionLayout;
 use crate::text::{listed, named};
 
+/// The replication factor that most applications ask for.
+const USUAL_REPLICAS: usize = 3;
+
 /// What a plan is to achieve.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Goal {
@@ -120,8 +123,8 @@ pub struct Plan {
     pub lacks_space: bool,
     /// The reason why the traffic of some partitions is unknown, and counts as 0.
     pub traffic_error: Option<String>,
-    /// The topics whose `min.insync.replicas` exceeds the new replication factor, with that setting.
-    pub below_min_isr: BTreeMap<String, usize>,
+    /// The topics whose new replication factor is not above their `min.insync.replicas`, with that setting.
+    pub tight_min_isr: BTreeMap<String, usize>,
     /// The tiered topics that get new replicas, and have a local retention shorter than their total retention. Ottla
     /// copies only their records that are not uploaded, so the sizes of their moves are upper limits.
     pub tiered: BTreeSet<String>,
@@ -130,6 +133,8 @@ pub struct Plan {
     /// The partitions that stay where they are, because of damaged or set-aside records.
     pub(super) damaged: Vec<TopicPartition>,
     pub(super) restriction_warnings: Vec<String>,
+    /// The number of running brokers that take new replicas afterwards.
+    pub(super) open_brokers: usize,
     /// The partitions that refuse `acks=all` writes during their move.
     pub(super) blocked: Vec<TopicPartition>,
     /// The partitions whose partial copy could be elected during their move.
@@ -193,10 +198,24 @@ impl Plan {
             &Vec::from_iter(single.map(|it| it.partition.clone())),
             "left with one replica, and lost if its disk fails",
         );
-        for (topic, least) in &self.below_min_isr {
+        for (topic, least) in &self.tight_min_isr {
+            let effect = match self.goal.replication_factor == Some(*least) {
+                true => {
+                    "equals its new replication factor. Writes with acks=all will fail while any of its replicas is down"
+                }
+                false => {
+                    "is more than its new replication factor. Writes with acks=all will have fewer copies than that, or fail \
+                          on older Kafka brokers"
+                }
+            };
             warnings.push(format!(
-                "The topic {topic} has min.insync.replicas={least}, which is more than its new replication factor. \
-                 Writes with acks=all will have fewer copies than that, or fail on older Kafka brokers."
+                "The topic {topic} has min.insync.replicas={least}, which {effect}."
+            ));
+        }
+        if !self.goal.emptied().is_empty() && self.open_brokers < USUAL_REPLICAS {
+            warnings.push(format!(
+                "After the drain, new topics with more than {} are refused.",
+                counted(self.open_brokers, "replica")
             ));
         }
         if self.is_partial_view {

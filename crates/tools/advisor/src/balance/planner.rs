@@ -22,7 +22,7 @@ use self::{
     required::{Condition, Obstacle},
 };
 use super::{
-    BalanceError, Goal, Layout, PartitionLayout, Plan,
+    BalanceError, Goal, Layout, PartitionLayout, Plan, Shortage,
     space::{Margin, Space},
 };
 
@@ -30,7 +30,7 @@ use super::{
 const MAX_AMOUNT: u64 = 1 << 44;
 
 /// The most bytes that the names of a goal's topics take in the record of a run.
-const MAX_TOPIC_BYTES: usize = 8000;
+pub(super) const MAX_TOPIC_BYTES: usize = 8000;
 
 /// The treatment of a partition for which the goal cannot be reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -230,11 +230,10 @@ impl Layout {
                     brokers: possible,
                 })
             }
-            Err(Obstacle::Brokers(possible)) => Err(BalanceError::TooFewBrokers {
-                partition: partition.clone(),
-                replicas: factor,
-                brokers: possible,
-            }),
+            Err(Obstacle::Brokers(possible)) => {
+                let shortage = Shortage::of(self, goal, &partition.topic, possible);
+                Err(BalanceError::TooFewBrokers(Box::new(shortage)))
+            }
             Err(Obstacle::Space(broker)) => {
                 let id = brokers.ids[broker];
                 Err(model.space.refusal(broker, id, state.size, Margin::Narrow))

@@ -43,6 +43,14 @@ impl Layout {
         }
     }
 
+    /// The number of running brokers that take new replicas once `goal` is reached.
+    pub(super) fn open_brokers(&self, goal: &Goal) -> usize {
+        let emptied = goal.emptied();
+        let all = self.brokers.iter();
+        all.filter(|(id, it)| !it.is_closed && !emptied.contains(id))
+            .count()
+    }
+
     /// The warnings about the restrictions, for a plan for `goal`.
     pub(super) fn restriction_warnings(&self, goal: &Goal) -> Vec<String> {
         let drained = self.restrictions.drained.difference(&goal.drained);
@@ -56,12 +64,9 @@ impl Layout {
             let brokers = named("broker", unfit);
             warnings.push(format!("The plan concerns tiered topics, so it puts no replicas on {brokers}, where tiered storage is off."));
         }
-        let (emptied, all) = (goal.emptied(), self.brokers.iter());
-        let open = all
-            .filter(|(id, it)| !it.is_closed && !emptied.contains(id))
-            .count();
+        let open = self.open_brokers(goal);
         for (topic, factor) in &self.restrictions.uncreated {
-            if *factor > open && !emptied.is_empty() {
+            if *factor > open && !goal.emptied().is_empty() {
                 warnings.push(format!(
                     "{} need {}, which does not exist yet. With {}={factor}, it cannot be created on the remaining {}.",
                     topic.users, topic.name, topic.factor_key, counted(open, "broker")

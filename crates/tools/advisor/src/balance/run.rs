@@ -68,6 +68,22 @@ impl Balancer<'_> {
         Ok(())
     }
 
+    /// Checks that the partitions of `plan` still have the replicas from which it moves them.
+    ///
+    /// # Errors
+    /// [`BalanceError::Changed`], and the errors of [`Admin::describe_all_partitions`](ottla_client::Admin::describe_all_partitions).
+    pub async fn check_plan(self, plan: &Plan) -> Result<(), BalanceError> {
+        let metadata = self.admin.describe_all_partitions().await?;
+        for planned in &plan.moves {
+            let id = &planned.partition;
+            let found = metadata.partition(&id.topic, id.partition.0);
+            if found.is_none_or(|it| it.replicas != planned.from) {
+                return Err(BalanceError::Changed(id.clone()));
+            }
+        }
+        Ok(())
+    }
+
     async fn run_plan(
         self,
         plan: &Plan,

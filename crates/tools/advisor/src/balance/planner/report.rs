@@ -28,6 +28,7 @@ impl Plan {
             traffic_error: layout.traffic_error.clone(),
             is_partial_view: layout.lacks_settings || !layout.with_hidden_replicas.is_empty(),
             restriction_warnings: layout.restriction_warnings(goal),
+            open_brokers: layout.open_brokers(goal),
             ..Self::default()
         };
         let mut loads = [(); 2].map(|()| vec![Load::default(); brokers.ids.len()]);
@@ -96,9 +97,9 @@ impl Plan {
             && self
                 .goal
                 .replication_factor
-                .is_some_and(|it| it < state.min_isr)
+                .is_some_and(|it| it <= state.min_isr && state.min_isr > 1)
         {
-            self.below_min_isr
+            self.tight_min_isr
                 .insert(partition.topic.to_string(), state.min_isr);
         }
         if to.iter().any(|id| !state.replicas.contains(id)) {

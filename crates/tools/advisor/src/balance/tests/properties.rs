@@ -143,7 +143,7 @@ proptest! {
     fn a_drain_moves_only_its_replicas_and_they_fit(seed: u64) {
         let cluster = irregular(&mut Random(seed));
         let plan = match cluster.plan(&Goal::drain([0])) {
-            Err(BalanceError::TooFewBrokers { replicas, .. }) if replicas == cluster.brokers.len() => return Ok(()),
+            Err(BalanceError::TooFewBrokers(shortage)) if shortage.brokers + 1 == cluster.brokers.len() => return Ok(()),
             Err(BalanceError::NoSpace { needed, free, .. }) if needed > free => return Ok(()),
             plan => plan.unwrap(),
         };
