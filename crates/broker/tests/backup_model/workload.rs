@@ -180,6 +180,7 @@ impl Workload {
             new_name: (name != selector.name).then(|| name.to_owned()),
             skips_acls: true,
             keeps_retention: true,
+            name_field: None,
         };
         let admin = &self.site.admin;
         let plan = deleted::Plan::make(admin, &selector, &options).await;

@@ -32,6 +32,8 @@ pub struct Options {
     pub skips_acls: bool,
     /// Whether the topic's retention applies at once.
     pub keeps_retention: bool,
+    /// The label of the form's field for the new name. Advice then names that field, and no options of `ottla topics`.
+    pub name_field: Option<&'static str>,
 }
 
 /// The plan of an undelete. Its texts are complete sentences.
@@ -54,6 +56,7 @@ pub struct Plan {
     /// The reasons why the plan cannot run.
     pub obstacles: Vec<String>,
     pub(super) keeps_retention: bool,
+    name_field: Option<&'static str>,
     /// The topic that has the name, and is deleted in the same step.
     replaced: Option<TopicId>,
 }
@@ -105,6 +108,7 @@ impl Plan {
             unknown: Vec::new(),
             obstacles: Vec::new(),
             keeps_retention: options.keeps_retention,
+            name_field: options.name_field,
             replaced,
         };
         plan.add_groups(admin).await?;
@@ -228,7 +232,9 @@ impl Plan {
                 self.notes.push(text.to_owned());
             }
             Some(name) => self.obstacles.push(format!(
-                "An interrupted undelete has given the topic another name. Finish it with --as {}.",
+                "An interrupted undelete has given the topic another name. Finish it with {} {}.",
+                self.name_field
+                    .map_or_else(|| "--as".to_owned(), |it| format!("“{it}” set to")),
                 Escaped(name)
             )),
             None => match self.submit(admin, &[], true).await {
@@ -248,13 +254,17 @@ impl Plan {
             return error;
         }
         let (name, selector) = (Escaped(&self.name), self.topic.selector());
+        let (renaming, undeleting) = match self.name_field {
+            Some(label) => (format!("under “{label}”"), "this one".to_owned()),
+            None => ("with --as".to_owned(), format!("with --topic {selector}")),
+        };
         let rename = match self.topic.kept.is_tiered {
-            true => "To get the records under another name, use ottla restore --as.",
-            false => "To keep both, choose another name with --as.",
+            true => "To get the records under another name, use ottla restore --as.".to_owned(),
+            false => format!("To keep both, choose another name {renaming}."),
         };
         let text = format!(
             "Another topic has the name {name}; a client may have created it. Topics are never merged or overwritten. \
-             {rename} To free the name, stop its clients, delete that topic, and undelete with --topic {selector}. \
+             {rename} To free the name, stop its clients, delete that topic, and undelete {undeleting}. \
              The other topic can then be undeleted too."
         );
         ClientError::api_with(ErrorCode::TOPIC_ALREADY_EXISTS, Some(&text))

@@ -143,6 +143,7 @@ impl Tool<'_> {
             new_name: Some(name.to_owned()),
             skips_acls: true,
             keeps_retention: true,
+            name_field: None,
         };
         let replaced = replaced.map(|it| it.id);
         let plan =

@@ -189,6 +189,7 @@ fn options(parsed: &Parsed) -> Result<Options, Exception> {
         new_name: parsed.value("as")?.map(str::to_owned),
         skips_acls: parsed.has("no-acls"),
         keeps_retention: parsed.has("keep-retention"),
+        name_field: None,
     })
 }
 
