@@ -45,6 +45,11 @@ document.addEventListener("submit", ({ target }) => {
 });
 addEventListener("pageshow", () => document.getElementById("confirm")?.removeAttribute("disabled"));
 
+// The field that was refused is ready for its correction.
+const refused = document.querySelector(".field-error")?.closest(".field, form")?.querySelector("input:not([type=hidden]), textarea, select");
+refused?.setAttribute("aria-invalid", "true");
+refused?.focus();
+
 // The result of a change is not part of the link to the page.
 const url = new URL(location);
 if (url.searchParams.has("done")) {

@@ -44,8 +44,9 @@ function replace(part, fresh) {
 }
 
 let typing = null;
-document.addEventListener("input", ({ target: { form } }) => {
-  if (!form?.matches("[data-instant]") || !document.querySelector("[data-results]")) return;
+document.addEventListener("input", ({ target }) => {
+  const { form } = target;
+  if (!target.closest("[data-instant]") || !document.querySelector("[data-results]")) return;
   clearTimeout(typing);
   typing = setTimeout(async () => {
     const fields = [...new FormData(form)].filter(([, value]) => value);

@@ -160,11 +160,15 @@ function tail(next) {
   let received = 0;
   let unexamined = new Map();
 
-  function show({ rows, skipped, problems, unexamined: counts }) {
+  function show({ rows, skipped, is_replaced, problems, unexamined: counts }) {
     unexamined = addUnexamined(unexamined, counts);
     const nodes = rows.map(row);
     if (skipped) {
       const cell = element("td", "", `${count(skipped, "offset")} left out to keep up. Browse shows them.`);
+      nodes.push(element("tr", "gap", cell));
+    }
+    if (is_replaced) {
+      const cell = element("td", "", "The topic was created again or repartitioned. The records below are of the former one.");
       nodes.push(element("tr", "gap", cell));
     }
     body.prepend(...nodes);
@@ -223,6 +227,16 @@ byId("selection")?.addEventListener("formdata", ({ formData, target: form }) => 
     if (!field.value || field.selectedIndex === 0 || isUnused) formData.delete(field.name);
   }
 });
+
+// The links to the other views take the selection as it is typed, even if it has not been applied.
+function linkSelection() {
+  const query = new URLSearchParams(new FormData(byId("selection")));
+  for (const link of document.querySelectorAll("a[data-selection]")) link.search = query;
+}
+if (byId("selection")) {
+  byId("selection").addEventListener("input", linkSelection);
+  addEventListener("pageshow", linkSelection);
+}
 
 byId("views")?.addEventListener("change", ({ currentTarget: form }) => form.requestSubmit());
 

@@ -26,6 +26,7 @@ const ASSETS: &[(&str, &str)] = assets![
     "fit.js",
     "keys.js",
     "live.js",
+    "login.js",
     "operations.css",
     "plan.js",
     "record-expand.js",

@@ -1,8 +1,13 @@
 //! The way in which every change is made: preview, confirmation, result.
 //!
 //! A form posts to a handler, which describes the [`Change`] and calls [`Change::run`]. The first POST shows the
-//! preview, whose button posts the same fields again with `confirmed`. The second runs the action, and redirects to a
-//! page that shows the result and the command line.
+//! preview, whose button posts the same fields again with `confirmed`. The handler then describes the change anew. Only if
+//! that description is the previewed one does the action run, and redirect to a page that shows the result and the command
+//! line. Otherwise the guard runs the handler once more for a new preview, as it does if the handler refuses a confirmation.
+//!
+//! So the action may rely on all that its handler has read, provided that it is in a fact, a row or a warning, or is named with
+//! [`Change::depends_on`]. A value that moves by itself, such as the end of a log, is [pinned](Change::pin) if the action needs
+//! it, and otherwise [informational](Change::informational).
 //!
 //! ```text
 //! async fn delete(visit: Visit, Name(topic): Name, form: Fields) -> Result<Response> {
@@ -20,6 +25,7 @@
 //! ```
 
 mod audit;
+mod state;
 
 use std::{fmt::Display, time::Duration};
 
@@ -28,7 +34,7 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Redirect, Response},
 };
-use ottla_client::ClientError;
+use ottla_client::{ClientError, Uuid};
 use tokio::time::{sleep, timeout};
 
 use crate::{
@@ -43,6 +49,29 @@ use crate::{
 
 /// The most rows that a preview shows.
 const MAX_ROWS: usize = 500;
+/// The length from which a cell of a preview may wrap.
+const LONG_CELL: usize = 20;
+/// The start of the names of pinned fields.
+const PINNED: &str = "pinned.";
+
+/// The value that the preview has [pinned](Change::pin) as `name`, if `form` is a confirmation.
+pub(crate) fn pinned<'a>(form: &'a Fields, name: &str) -> Option<&'a str> {
+    let name = format!("{PINNED}{name}");
+    let field = form.iter().find(|(it, _)| *it == name);
+    field
+        .map(|(_, value)| value)
+        .filter(|_| form.has("confirmed"))
+}
+
+/// The fields that lead to a new preview, if `form` confirms one.
+pub(crate) fn preview_behind(form: &Fields) -> Option<Fields> {
+    (form.has("confirmed") && form.has("preview")).then(|| form.clone().without(is_of_confirmation))
+}
+
+/// Whether a preview adds the field `name` to those that the visitor has posted.
+fn is_of_confirmation(name: &str) -> bool {
+    matches!(name, "csrf" | "confirmed" | "phrase" | "preview" | "seen") || name.starts_with(PINNED)
+}
 
 /// The description of a change.
 #[must_use]
@@ -53,33 +82,68 @@ pub(crate) struct Change {
     facts: Vec<(String, String)>,
     columns: Vec<String>,
     rows: Vec<Vec<String>>,
-    private_columns: &'static [&'static str],
+    /// The labels of the facts and columns that stay out of the log.
+    private: &'static [&'static str],
+    /// The labels of the facts and columns that may differ at the confirmation.
+    informational: &'static [&'static str],
+    /// Whether the confirmation may have only some of the previewed rows.
+    may_shrink: bool,
+    /// The state that the preview does not show, each part after the clause that reports its change.
+    dependencies: Vec<(&'static str, String)>,
     commands: Vec<CommandLine>,
     warnings: Vec<String>,
+    remarks: Vec<String>,
+    /// The label and the URL of a page with details.
+    link: Option<(&'static str, String)>,
     /// The checks that could not be made.
     unchecked: Vec<String>,
     /// The reason why the change cannot succeed.
     refusal: Option<Error>,
-    /// The description and the fields of a corrected form.
-    correction: Option<(String, Fields)>,
+    alternatives: Vec<Alternative>,
     is_destructive: bool,
     phrase: Option<String>,
     pinned: Vec<(String, String)>,
+}
+
+/// The offer of another preview.
+pub(crate) struct Alternative {
+    pub(crate) text: String,
+    pub(crate) button: &'static str,
+    /// The fields that the button posts.
+    pub(crate) form: Fields,
+    /// The label and the name of one of them that the visitor types.
+    pub(crate) input: Option<(&'static str, &'static str)>,
+}
+
+impl Alternative {
+    fn hidden_fields(&self) -> impl Iterator<Item = (&str, &str)> {
+        let typed = self.input.map(|(_, name)| name);
+        let fields = self.form.iter();
+        fields.filter(move |(name, _)| !is_of_confirmation(name) && Some(*name) != typed)
+    }
 }
 
 /// The result of a change that succeeded.
 pub(crate) struct Done {
     message: String,
     next: String,
+    is_complete: bool,
 }
 
 impl Done {
-    /// Shows `message` on the page at the local URL `next`.
+    /// Shows `message` on the page at the local URL `next`. It says what was done, with the values that were set.
     pub(crate) fn new(message: impl Into<String>, next: impl Into<String>) -> Self {
         Self {
             message: message.into(),
             next: next.into(),
+            is_complete: true,
         }
+    }
+
+    /// Shows the message as a warning, unless the change has had its whole effect.
+    pub(crate) const fn complete_if(mut self, is_complete: bool) -> Self {
+        self.is_complete = is_complete;
+        self
     }
 }
 
@@ -89,6 +153,7 @@ struct Preview<'a> {
     frame: Frame,
     change: &'a Change,
     fields: Vec<(&'a str, &'a str)>,
+    id: u64,
     error: Option<Error>,
 }
 
@@ -102,12 +167,17 @@ impl Change {
             facts: Vec::new(),
             columns: Vec::new(),
             rows: Vec::new(),
-            private_columns: &[],
+            private: &[],
+            informational: &[],
+            may_shrink: false,
+            dependencies: Vec::new(),
+            remarks: Vec::new(),
+            link: None,
             commands: Vec::new(),
             warnings: Vec::new(),
             unchecked: Vec::new(),
             refusal: None,
-            correction: None,
+            alternatives: Vec::new(),
             is_destructive: false,
             phrase: None,
             pinned: Vec::new(),
@@ -130,9 +200,40 @@ impl Change {
         self
     }
 
-    /// Keeps these columns of the table out of the log, which has all other cells, facts and command lines.
-    pub(crate) const fn private_columns(mut self, columns: &'static [&'static str]) -> Self {
-        self.private_columns = columns;
+    /// Keeps these facts and columns out of the log, which has all others and the command lines.
+    pub(crate) const fn private(mut self, labels: &'static [&'static str]) -> Self {
+        self.private = labels;
+        self
+    }
+
+    /// Lets these facts and columns differ at the confirmation, since they move by themselves and the action ignores them.
+    pub(crate) const fn informational(mut self, labels: &'static [&'static str]) -> Self {
+        self.informational = labels;
+        self
+    }
+
+    /// Lets rows be gone at the confirmation, for work that may also end by itself.
+    pub(crate) const fn may_shrink(mut self) -> Self {
+        self.may_shrink = true;
+        self
+    }
+
+    /// Requires a new preview if `state` differs at the confirmation. `clause` then says what has happened.
+    pub(crate) fn depends_on(mut self, clause: &'static str, state: impl Display) -> Self {
+        self.dependencies.push((clause, state.to_string()));
+        self
+    }
+
+    /// Keeps a confirmation from applying to a new topic with the same name.
+    pub(crate) fn of_topic(self, id: Uuid) -> Self {
+        self.depends_on(
+            "the topic was deleted and created again, or repartitioned",
+            id,
+        )
+    }
+
+    pub(crate) fn link(mut self, label: &'static str, url: String) -> Self {
+        self.link = Some((label, url));
         self
     }
 
@@ -144,6 +245,12 @@ impl Change {
 
     pub(crate) fn warning(mut self, text: impl Into<String>) -> Self {
         self.warnings.push(text.into());
+        self
+    }
+
+    /// Like [`warning`](Self::warning), for a text that may differ at the confirmation.
+    pub(crate) fn remark(mut self, text: impl Into<String>) -> Self {
+        self.remarks.push(text.into());
         self
     }
 
@@ -169,12 +276,8 @@ impl Change {
         ))
     }
 
-    /// Offers the preview of `form` as an alternative. `summary` says how it differs.
-    pub(crate) fn correction(mut self, summary: String, form: Fields) -> Self {
-        self.correction = Some((
-            summary,
-            form.without("csrf").without("confirmed").without("phrase"),
-        ));
+    pub(crate) fn alternative(mut self, alternative: Alternative) -> Self {
+        self.alternatives.push(alternative);
         self
     }
 
@@ -190,28 +293,39 @@ impl Change {
         self
     }
 
-    /// Adds a field to the confirmation, or replaces one, so that the action can do exactly what was previewed.
+    /// Passes a value on to the confirmation, whose handler takes it from [`pinned`] instead of computing it again.
     pub(crate) fn pin(mut self, name: &str, value: impl Display) -> Self {
-        self.pinned.push((name.to_owned(), value.to_string()));
+        self.pinned
+            .push((format!("{PINNED}{name}"), value.to_string()));
         self
     }
 
-    /// Shows the preview, or runs `action` if `form` confirms it. If that fails, the preview shows the error.
+    /// Shows the preview, or runs `action` if `form` confirms this very change. If that fails, the preview shows the error.
     pub(crate) async fn run(
         self,
         visit: &Visit,
         form: &Fields,
         action: impl Future<Output = Result<Done>>,
     ) -> Result<Response> {
-        if !form.has("confirmed") || self.refusal.is_some() {
-            return self.preview(visit, form, self.refusal.clone());
+        if !form.has("confirmed") {
+            let error = self.refusal.as_ref().or(visit.outdated.as_ref());
+            return self.preview(visit, form, error.cloned());
         }
+        if let Some(refusal) = self.refusal {
+            return Err(refusal);
+        }
+        state::check(&self, form.text("seen"))?;
         if let Some(phrase) = self.phrase.as_ref().filter(|it| *it != form.text("phrase")) {
             let error = Error::invalid(format!("Type {phrase} to confirm."));
             return self.preview(visit, form, Some(error));
         }
+        if !visit.session.confirm(form.required("preview")?) {
+            return Err(Error::outdated(
+                "That preview was confirmed before, so nothing was changed now. Confirm this one only to repeat the change.",
+            ));
+        }
         match self.apply(visit, action).await {
-            Err(error) if error.status != StatusCode::UNAUTHORIZED => {
+            Err(error) if error.status != StatusCode::UNAUTHORIZED && error.rest.is_none() => {
                 self.preview(visit, form, Some(error))
             }
             result => result,
@@ -231,24 +345,28 @@ impl Change {
     fn conclude(&self, visit: &Visit, result: Result<Done>) -> Result<Response> {
         visit.session.sampler.invalidate();
         audit::log(self, visit, &result);
-        let Done { message, next } = result?;
-        let commands = self.commands.clone();
-        let id = visit.session.keep(Receipt { message, commands })?;
+        let Done {
+            message,
+            next,
+            is_complete,
+        } = result?;
+        let id = visit.session.keep(Receipt {
+            message,
+            is_complete,
+            commands: self.commands.clone(),
+        })?;
         Ok(Redirect::to(&urls::with_query(&next, [("done", &*id)])).into_response())
     }
 
     fn preview(&self, visit: &Visit, form: &Fields, error: Option<Error>) -> Result<Response> {
-        let is_replaced = |name: &str| {
-            matches!(name, "csrf" | "confirmed" | "phrase")
-                || self.pinned.iter().any(|(it, _)| it == name)
-        };
-        let posted = form.iter().filter(|(name, _)| !is_replaced(name));
+        let posted = form.iter().filter(|(name, _)| !is_of_confirmation(name));
         let pinned = self.pinned.iter().map(|(name, value)| (&**name, &**value));
         let status = error.as_ref().map_or(StatusCode::OK, |it| it.status);
         let page = render(&Preview {
             frame: visit.frame(self.section, &self.title),
             change: self,
             fields: posted.chain(pinned).collect(),
+            id: getrandom::u64().map_err(Error::internal)?,
             error,
         })?;
         Ok((status, page).into_response())

@@ -9,12 +9,17 @@ use ottla_client::{ClientError, ErrorCode};
 
 pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// A failure with a message for the visitor. A handler that returns one shows the error page.
+/// A failure with a message for the visitor. If a handler returns one for a form, the visitor gets that form back with the message.
+/// Otherwise the error page is shown.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct Error {
     pub(crate) status: StatusCode,
     pub(crate) message: String,
+    /// The name of the field that is wrong.
+    pub(crate) field: Option<Box<str>>,
+    /// The local URL at which to go on after a change that has taken effect in part.
+    pub(crate) rest: Option<Box<str>>,
 }
 
 impl Error {
@@ -22,7 +27,22 @@ impl Error {
         Self {
             status,
             message: message.into(),
+            field: None,
+            rest: None,
         }
+    }
+
+    /// Blames `field`, if the error is about the input and names no field yet.
+    pub(crate) fn at(mut self, field: &str) -> Self {
+        if self.status.is_client_error() {
+            self.field.get_or_insert_with(|| field.into());
+        }
+        self
+    }
+
+    /// A request that relies on a state which has changed.
+    pub(crate) fn outdated(message: impl Into<String>) -> Self {
+        Self::new(StatusCode::CONFLICT, message)
     }
 
     /// Bad input.
@@ -54,6 +74,7 @@ impl Error {
             StatusCode::UNAUTHORIZED => "Not logged in",
             StatusCode::FORBIDDEN => "Not allowed",
             StatusCode::NOT_FOUND => "Not found",
+            StatusCode::CONFLICT | StatusCode::GONE => "Out of date",
             StatusCode::TOO_MANY_REQUESTS => "Too many requests",
             StatusCode::UNPROCESSABLE_ENTITY => "The cluster refused the request",
             StatusCode::BAD_GATEWAY | StatusCode::GATEWAY_TIMEOUT => "The cluster does not answer",

@@ -7,9 +7,16 @@ use axum::{
     extract::{FromRequest, Request},
 };
 
-use ottla_types::{properties::is_invisible, text::Quoted};
+use ottla_operations::records::parse_time;
+use ottla_types::{
+    properties::is_invisible,
+    text::{Quoted, grouped},
+};
 
-use crate::error::{Error, Result};
+use crate::{
+    error::{Error, Result},
+    format,
+};
 
 /// Whether a character is white space, or cannot be seen for another reason.
 fn is_hidden(character: char) -> bool {
@@ -43,6 +50,12 @@ pub(crate) fn check_name(label: &str, name: &str) -> Result<()> {
     })
 }
 
+/// A whole number, which may have the thousands separators with which pages show it.
+pub(crate) fn parse_whole(text: &str) -> Option<i64> {
+    let number: i64 = text.replace(',', "").parse().ok()?;
+    (!text.contains(',') || grouped(number) == text).then_some(number)
+}
+
 /// Names and values, in order. As an extractor, it reads the body of a POST.
 #[derive(Clone, Default)]
 pub(crate) struct Fields(Vec<(String, String)>);
@@ -50,6 +63,12 @@ pub(crate) struct Fields(Vec<(String, String)>);
 impl Fields {
     pub(crate) fn decode(encoded: &[u8]) -> Self {
         Self(form_urlencoded::parse(encoded).into_owned().collect())
+    }
+
+    pub(crate) fn encode(&self) -> String {
+        form_urlencoded::Serializer::new(String::new())
+            .extend_pairs(self.iter())
+            .finish()
     }
 
     /// The first value of `name`, unchanged. Empty if there is none.
@@ -79,9 +98,9 @@ impl Fields {
         self.0.iter().map(|(name, value)| (&**name, &**value))
     }
 
-    /// Removes all values of `name`.
-    pub(crate) fn without(mut self, name: &str) -> Self {
-        self.0.retain(|(it, _)| it != name);
+    /// Removes the fields whose names are unwanted.
+    pub(crate) fn without(mut self, is_unwanted: impl Fn(&str) -> bool) -> Self {
+        self.0.retain(|(name, _)| !is_unwanted(name));
         self
     }
 
@@ -92,22 +111,65 @@ impl Fields {
             .extend(values.into_iter().map(|it| (name.to_owned(), it.into())));
     }
 
+    /// The result of `read` for the value of `name`, or `None` if that is empty. An error blames the field.
+    pub(crate) fn read<T>(
+        &self,
+        name: &str,
+        read: impl FnOnce(&str) -> Result<T>,
+    ) -> Result<Option<T>> {
+        let checked = |text| {
+            check_name(&format!("field {name}"), text)?;
+            read(text)
+        };
+        let value = self.get(name).map(checked).transpose();
+        value.map_err(|error| error.at(name))
+    }
+
     /// The parsed value of `name`, or `None` if it is empty.
     pub(crate) fn optional<T: FromStr<Err: fmt::Display>>(&self, name: &str) -> Result<Option<T>> {
-        let parse = |text: &str| {
-            check_name(&format!("field {name}"), text)?;
+        self.read(name, |text| {
             text.parse().map_err(|error| {
                 Error::invalid(format!("\"{text}\" is not valid for {name}: {error}."))
             })
-        };
-        self.get(name).map(parse).transpose()
+        })
     }
 
     /// The parsed value of `name`.
     pub(crate) fn required<T: FromStr<Err: fmt::Display>>(&self, name: &str) -> Result<T> {
-        self.optional(name)?
-            .ok_or_else(|| Error::invalid(format!("The field {name} is required.")))
+        self.optional(name)?.ok_or_else(|| missing(name))
     }
+
+    /// The whole number in `name`, which must be at least `least`, or `None` if the field is empty.
+    pub(crate) fn number<T: TryFrom<i64>>(&self, name: &str, least: i64) -> Result<Option<T>> {
+        self.read(name, |text| {
+            let fault = match parse_whole(text) {
+                None => "is not a whole number".to_owned(),
+                Some(number) if number < least => format!("is less than {least}"),
+                Some(number) => match number.try_into() {
+                    Ok(number) => return Ok(number),
+                    Err(_) => "is too large".to_owned(),
+                },
+            };
+            Err(Error::invalid(format!("\"{text}\" {fault}.")))
+        })
+    }
+
+    /// Like [`number`](Self::number), for a field that must not be empty.
+    pub(crate) fn required_number<T: TryFrom<i64>>(&self, name: &str, least: i64) -> Result<T> {
+        self.number(name, least)?.ok_or_else(|| missing(name))
+    }
+
+    /// The time or age in `name`, in milliseconds since the epoch, or `None` if the field is empty.
+    pub(crate) fn time(&self, name: &str) -> Result<Option<i64>> {
+        self.read(name, |text| {
+            parse_time(text, format::now_ms()).map_err(|error| Error::invalid(error.to_string()))
+        })
+    }
+}
+
+/// The error for a required field that is empty.
+pub(crate) fn missing(name: &str) -> Error {
+    Error::invalid(format!("The field {name} is required.")).at(name)
 }
 
 impl fmt::Debug for Fields {
@@ -132,6 +194,24 @@ impl<S: Send + Sync> FromRequest<S> for Fields {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_number_is_read_as_pages_show_it_and_an_error_names_its_field() {
+        let number =
+            |text: &str| Fields::decode(format!("n={text}").as_bytes()).number::<i16>("n", 1);
+        assert_eq!(number("2,194").unwrap(), Some(2194));
+        assert_eq!(number("+").unwrap(), None);
+        for (text, fault) in [
+            ("2,19", "not a whole number"),
+            ("1.5", "not a whole number"),
+            ("0", "less than 1"),
+            ("40000", "too large"),
+        ] {
+            let error = number(text).unwrap_err();
+            assert!(error.message.contains(fault), "{error}");
+            assert_eq!(error.field.as_deref(), Some("n"));
+        }
+    }
 
     #[test]
     fn a_field_is_trimmed_and_refused_if_it_still_has_an_invisible_end() {

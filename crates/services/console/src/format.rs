@@ -46,6 +46,18 @@ pub(crate) fn time(epoch_ms: impl Number) -> String {
     text.unwrap_or_else(|| UNKNOWN.to_owned())
 }
 
+/// `2026-01-31 12:00:00.25`, as a field for a time reads it back.
+pub(crate) fn exact_time(epoch_ms: i64) -> String {
+    let text = timestamp(epoch_ms).map(|it| it.strftime("%Y-%m-%d %H:%M:%S%.f").to_string());
+    // Only a number reaches beyond the year 9999.
+    text.unwrap_or_else(|| epoch_ms.to_string())
+}
+
+/// The placeholder of a field for a time.
+pub(crate) fn time_hint() -> String {
+    format!("1h, or {}", exact_time(now_ms() / 1000 * 1000))
+}
+
 /// `5 min ago`
 pub(crate) fn ago(epoch_ms: impl Number) -> String {
     match timestamp(epoch_ms).map(|it| now_ms() - it.as_millisecond()) {

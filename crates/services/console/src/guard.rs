@@ -2,6 +2,7 @@
 
 mod attempts;
 mod credentials;
+mod history;
 mod login;
 mod origin;
 mod sessions;
@@ -13,7 +14,7 @@ use std::{sync::Arc, time::Duration};
 
 use askama::Template;
 use axum::{
-    body::HttpBody as _,
+    body::{Body, Bytes, HttpBody as _},
     extract::{Request, State},
     http::{HeaderValue, Method, StatusCode, header},
     middleware::Next,
@@ -24,10 +25,13 @@ use tokio::{
     time::timeout,
 };
 
+pub(crate) use self::history::REFUSED_FIELD;
 use crate::{
+    change,
     error::{Error, Result},
     form::Fields,
     pages,
+    refusal::Refusal,
     session::Session,
     settings::Settings,
     ui::{Frame, Section, Verdict, render},
@@ -61,6 +65,7 @@ const HEADERS: [(&str, &str); 6] = [
 pub(crate) struct Gate {
     settings: Arc<Settings>,
     door: login::Door,
+    answers: history::Answers,
     /// The session of all visitors, if there is no login.
     shared: OnceCell<Arc<Session>>,
 }
@@ -70,6 +75,7 @@ impl Gate {
         Self {
             settings: Arc::new(settings),
             door: login::Door::default(),
+            answers: history::Answers::default(),
             shared: OnceCell::new(),
         }
     }
@@ -81,6 +87,8 @@ impl Gate {
             path: request.uri().path().to_owned(),
             query: Fields::decode(request.uri().query().unwrap_or_default().as_bytes()),
             health: None,
+            refusal: None,
+            outdated: None,
         }
     }
 }
@@ -116,8 +124,7 @@ pub(crate) async fn admit(
     request: Request,
     next: Next,
 ) -> Result<Response> {
-    let accept = origin::text(&request, header::ACCEPT);
-    let wants_page = accept.is_some_and(|it| it.contains("text/html"));
+    let wants_page = wants_page(&request);
     if gate.settings.mechanisms.is_none() {
         let Settings {
             connector,
@@ -127,10 +134,7 @@ pub(crate) async fn admit(
         let create =
             async || Session::new(connector.clone(), None, certificates.clone()).map(Arc::new);
         let visit = gate.visit(gate.shared.get_or_try_init(create).await?, &request);
-        return match run(&visit, None, request, next).await {
-            Ok(response) => Ok(response),
-            Err(error) => show(visit, error, wants_page).await,
-        };
+        return serve(&gate, visit, None, request, next).await;
     }
     if request.uri().path() == "/login" {
         return gate.door.log_in(&gate.settings, request).await;
@@ -143,14 +147,16 @@ pub(crate) async fn admit(
         }
         let visit = gate.visit(&login.session, &request);
         let result = if visit.path == "/logout" && request.method() == Method::POST {
-            login::log_out(&gate.settings, &login, request).await
+            match login::log_out(&gate.settings, &login, request).await {
+                Err(error) if wants_page => error_page(&visit, &error).await,
+                result => result,
+            }
         } else {
-            run(&visit, Some(&login), request, next).await
+            serve(&gate, visit, Some(&login), request, next).await
         };
         match result {
             Err(error) if error.status == StatusCode::UNAUTHORIZED => login.session.end(),
-            Err(error) => return show(visit, error, wants_page).await,
-            Ok(response) => return Ok(response),
+            result => return result,
         }
     }
     if wants_page {
@@ -159,49 +165,120 @@ pub(crate) async fn admit(
     Err(Error::new(StatusCode::UNAUTHORIZED, "Log in to continue."))
 }
 
-/// Runs the handler. A request that may change something needs a writable console, the session's CSRF token, and
-/// credentials that are still valid.
-async fn run(
-    visit: &Visit,
+/// Whether a browser will show the response. A script gets errors as plain text, and no redirect to a held page.
+fn wants_page(request: &Request) -> bool {
+    origin::text(request, header::ACCEPT).is_some_and(|it| it.contains("text/html"))
+}
+
+/// Answers the request of a session. A browser gets a refused form back, and any other error as a page.
+async fn serve(
+    gate: &Gate,
+    mut visit: Visit,
     login: Option<&sessions::Login>,
-    mut request: Request,
+    request: Request,
     next: Next,
 ) -> Result<Response> {
     let is_change = !matches!(*request.method(), Method::GET | Method::HEAD);
-    let mut turn = None;
-    if is_change {
-        if !pages::only_reads(&visit.path) {
-            visit.check_writable()?;
+    let wants_page = wants_page(&request);
+    let form_page = history::form_page(&request);
+    let mut posted = None;
+    let result = if is_change {
+        post(&visit, login, request, next, &mut posted).await
+    } else if let Some(held) = gate.answers.page(&visit) {
+        held
+    } else {
+        visit.refusal = gate.answers.refusal(&visit).filter(|_| wants_page);
+        dispatch(&visit, request, next).await
+    };
+    let response = match result {
+        Ok(response) => response,
+        Err(error) if !wants_page => return Err(error),
+        Err(error) if error.status == StatusCode::UNAUTHORIZED && login.is_some() => {
+            return Err(error);
         }
-        if request
-            .body()
-            .size_hint()
-            .upper()
-            .is_none_or(|it| it > SMALL_BODY_BYTES)
-        {
-            turn = Some(LARGE_BODIES.acquire().await.map_err(Error::internal)?);
+        Err(error) => {
+            // A page that fails although it was sent its own refused form would redirect to itself for ever.
+            let is_form = error.field.is_some() && !visit.query.has(REFUSED_FIELD);
+            let typed = posted.or_else(|| is_form.then(|| visit.query.clone()));
+            let page = error.rest.as_deref().map(str::to_owned).or(form_page);
+            if let Some((page, typed)) = page.zip(typed) {
+                let refusal = Refusal::new(typed, error);
+                return gate.answers.return_form(&visit, &page, refusal);
+            }
+            visit.refusal = None;
+            error_page(&visit, &error).await?
         }
-        request = token::check(request, &visit.session.csrf, MAX_BODY_BYTES).await?;
-        if let Some(login) = login {
-            login.verify().await?;
-        }
+    };
+    match is_change && wants_page {
+        true => gate.answers.hold_page(&visit, response).await,
+        false => Ok(response),
     }
+}
+
+/// Runs a request that may change something. It needs a writable console, the session's CSRF token, and credentials that
+/// are still valid. `posted` gets its fields once these are known to be the visitor's.
+async fn post(
+    visit: &Visit,
+    login: Option<&sessions::Login>,
+    request: Request,
+    next: Next,
+    posted: &mut Option<Fields>,
+) -> Result<Response> {
+    if !pages::only_reads(&visit.path) {
+        visit.check_writable()?;
+    }
+    let mut turn = None;
+    let size = request.body().size_hint().upper();
+    if size.is_none_or(|it| it > SMALL_BODY_BYTES) {
+        turn = Some(LARGE_BODIES.acquire().await.map_err(Error::internal)?);
+    }
+    let request = token::check(request, &visit.session.csrf, MAX_BODY_BYTES).await?;
+    let form = posted.insert(Fields::decode(request.body()));
+    if let Some(login) = login {
+        login.verify().await?;
+    }
+    let unconfirmed = change::preview_behind(form);
+    let visit = visit.clone();
+    // In a task of its own, a change does not stop halfway and unlogged if the browser goes away.
+    let task = tokio::spawn(async move {
+        let _turn = turn;
+        confirm_or_preview(visit, request, next, unconfirmed).await
+    });
+    task.await.map_err(Error::internal)?
+}
+
+/// Runs a POST. If it is a confirmation that no longer applies, the handler runs again with the fields of the `preview`.
+async fn confirm_or_preview(
+    mut visit: Visit,
+    request: Request<Bytes>,
+    next: Next,
+    preview: Option<Fields>,
+) -> Result<Response> {
+    let result = dispatch(&visit, request.clone().map(Body::from), next.clone()).await;
+    match (result, preview) {
+        (Err(error), Some(preview))
+            if error.status.is_client_error()
+                && error.status != StatusCode::UNAUTHORIZED
+                && error.rest.is_none() =>
+        {
+            visit.outdated = Some(error);
+            let request = request.map(|_| Body::from(preview.encode()));
+            dispatch(&visit, request, next).await.map_err(|mut error| {
+                error.message.insert_str(0, "Nothing was changed. ");
+                error
+            })
+        }
+        (result, _) => result,
+    }
+}
+
+/// Runs the handler.
+async fn dispatch(visit: &Visit, mut request: Request, next: Next) -> Result<Response> {
     visit.session.note_visit();
     request.extensions_mut().insert(visit.clone());
-    // In a task of its own, a change does not stop halfway and unlogged if the browser goes away.
-    let mut response = match is_change {
-        true => tokio::spawn(async move {
-            let _turn = turn;
-            next.run(request).await
-        })
-        .await
-        .map_err(Error::internal)?,
-        false => next.run(request).await,
-    };
-    response
-        .extensions_mut()
-        .remove::<Error>()
-        .map_or(Ok(response), Err)
+    let mut response = next.run(request).await;
+    let error = response.extensions_mut().remove::<Error>();
+    error.map_or(Ok(response), Err)
 }
 
 #[derive(Template)]
@@ -213,17 +290,13 @@ struct ErrorPage<'a> {
     verdict: Option<Verdict>,
 }
 
-/// The error page, or the plain error for a script.
-async fn show(visit: Visit, error: Error, wants_page: bool) -> Result<Response> {
-    if !wants_page {
-        return Err(error);
-    }
+async fn error_page(visit: &Visit, error: &Error) -> Result<Response> {
     let mut verdict = None;
     if matches!(
         error.status,
         StatusCode::BAD_GATEWAY | StatusCode::GATEWAY_TIMEOUT
     ) {
-        verdict = Some(Verdict::full(&visit, &*visit.health().await));
+        verdict = Some(Verdict::full(visit, &*visit.health().await));
     }
     let mut frame = visit.frame(Section::Overview, error.title());
     let area = visit.path.split('/').nth(1);
@@ -235,7 +308,7 @@ async fn show(visit: Visit, error: Error, wants_page: bool) -> Result<Response> 
         error.status,
         render(&ErrorPage {
             frame,
-            error: &error,
+            error,
             verdict,
         })?,
     )

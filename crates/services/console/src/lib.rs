@@ -33,6 +33,7 @@ mod mirrors;
 mod node_identity;
 mod outcomes;
 mod pages;
+mod refusal;
 mod registry;
 mod routing;
 mod sampler;

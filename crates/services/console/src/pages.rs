@@ -12,7 +12,8 @@
 //!    A tab of a topic begins with a [`TopicHeader`](crate::ui::TopicHeader).
 //! 4. A part that may fail on its own is a `Result` in the template: `{% when Err(error) %}{{ error.notice("ACLs") }}`.
 //! 5. A change is a POST with `{{ frame.csrf_field() }}`, inside `{% if !frame.read_only %}`, whose handler uses
-//!    [`Change`](crate::change::Change). A script sends the header `x-csrf-token`, from `<meta name="csrf">`.
+//!    [`Change`](crate::change::Change). Its fields are filled from [`frame.form`](crate::ui::FormState), and an error
+//!    that is [`at`](crate::error::Error::at) one of them is shown beside it. A script sends the header `x-csrf-token`, from `<meta name="csrf">`.
 //!
 //! The guard has checked the host, the origin, the session, the CSRF token and read-only mode before a handler runs.
 //! It refuses every POST in read-only mode, so anything that only reads is a GET, unless its input is too long for a

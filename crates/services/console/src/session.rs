@@ -20,6 +20,8 @@ use crate::{
 
 /// The most results of changes that a session remembers.
 const MAX_RECEIPTS: usize = 16;
+/// The most confirmed previews that a session remembers. The console holds no more pages than that.
+const MAX_CONFIRMED: usize = 1000;
 
 /// The name of a person whose token is not accepted yet, or does not reveal its principal.
 pub(crate) const TOKEN_USER: &str = "OAuth token";
@@ -37,6 +39,8 @@ pub(crate) fn logged_user(user: Option<&str>) -> String {
 #[derive(Clone, Debug)]
 pub(crate) struct Receipt {
     pub(crate) message: String,
+    /// Whether the change has had its whole effect.
+    pub(crate) is_complete: bool,
     pub(crate) commands: Vec<CommandLine>,
 }
 
@@ -50,6 +54,8 @@ pub(crate) struct Session {
     pub(crate) reports: KnownReports,
     pub(crate) schemas: SchemaCache,
     receipts: Mutex<VecDeque<(String, Receipt)>>,
+    /// The ids of the previews that were confirmed.
+    confirmed: Mutex<VecDeque<u64>>,
     has_ended: watch::Sender<bool>,
 }
 
@@ -70,6 +76,7 @@ impl Session {
             reports: KnownReports::default(),
             schemas: SchemaCache::default(),
             receipts: Mutex::default(),
+            confirmed: Mutex::default(),
             has_ended: watch::Sender::new(false),
         })
     }
@@ -92,6 +99,17 @@ impl Session {
         let receipts = self.receipts.lock();
         let found = receipts.iter().find(|(it, _)| it == id);
         found.map(|(_, receipt)| receipt.clone())
+    }
+
+    /// Notes that the preview `id` is confirmed. Returns whether that is its first confirmation.
+    pub(crate) fn confirm(&self, id: u64) -> bool {
+        let mut confirmed = self.confirmed.lock();
+        let is_first = !confirmed.contains(&id);
+        if is_first {
+            confirmed.truncate(MAX_CONFIRMED - 1);
+            confirmed.push_front(id);
+        }
+        is_first
     }
 
     pub(crate) fn end(&self) {

@@ -41,6 +41,8 @@ pub(crate) struct Broker {
     pub(crate) node: Option<BrokerNode>,
     /// The state in the verdict, unless that is older than the broker.
     pub(crate) state: Option<BrokerState>,
+    /// Whether a drain has closed it to new replicas.
+    pub(crate) is_drained: bool,
     pub(crate) replicas: usize,
     pub(crate) leaders: usize,
     /// The number of partitions whose preferred leader it is.
@@ -186,6 +188,20 @@ impl Broker {
     /// Whether it answers requests.
     pub(crate) const fn answers(&self) -> bool {
         matches!(self.state, Some(BrokerState::Running | BrokerState::CutOff))
+    }
+
+    /// Whether it is meant to lead its share of the partitions.
+    pub(crate) const fn shares_load(&self) -> bool {
+        self.answers() && !self.is_drained
+    }
+
+    /// The state of a drain that has closed it.
+    pub(crate) const fn drain(&self) -> Option<&'static str> {
+        match (self.is_drained, self.replicas) {
+            (false, _) => None,
+            (true, 0) => Some("Drained"),
+            (true, _) => Some("Draining"),
+        }
     }
 
     pub(crate) fn address(&self) -> String {

@@ -10,10 +10,7 @@ use std::{
 };
 
 use askama::Template;
-use ottla_client::{
-    TopicPartition,
-    admin::groups::{PartitionLag, Waiting},
-};
+use ottla_client::{TopicPartition, admin::groups::PartitionLag};
 
 pub(crate) use self::timestamps::Timestamps;
 use self::timestamps::{MAX_READS, Next};
@@ -95,13 +92,9 @@ impl Backlog {
         for (partition, position) in partitions {
             match (position.lag, position.end) {
                 (Some(0), _) => rest.add_age(0),
-                (Some(lag @ 1..), Some(end)) => unread.push(Unread {
+                (Some(1..), Some(end)) => unread.push(Unread {
                     partition: partition.clone(),
-                    offset: match position.waiting {
-                        Waiting::Record(offset) => offset,
-                        // A streams group without a commit lags from the start of the log.
-                        _ => position.committed.unwrap_or(end - lag),
-                    },
+                    offset: position.next_offset().unwrap_or(end),
                     end,
                 }),
                 (Some(..0), _) => {

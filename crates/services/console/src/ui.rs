@@ -2,6 +2,7 @@
 
 mod chart;
 mod diagnosis;
+mod form_state;
 mod frame;
 mod listing;
 mod meter;
@@ -15,6 +16,7 @@ use axum::response::{Html, IntoResponse, Response};
 
 pub(crate) use chart::{Chart, Unit};
 pub(crate) use diagnosis::{Explanation, with_operands};
+pub(crate) use form_state::FormState;
 pub(crate) use frame::{Frame, Section};
 pub(crate) use listing::{Listing, SortKey};
 pub(crate) use meter::{DiskUse, StateBadge};

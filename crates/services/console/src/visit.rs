@@ -14,6 +14,7 @@ use crate::{
     error::{Error, Result},
     form::Fields,
     history::History,
+    refusal::Refusal,
     session::Session,
     settings::Settings,
     snapshot::Snapshot,
@@ -31,9 +32,18 @@ pub(crate) struct Visit {
     pub(crate) query: Fields,
     /// The verdict at the start of a GET request.
     pub(crate) health: Option<Arc<Health>>,
+    /// The form from this page that has just been refused.
+    pub(crate) refusal: Option<Arc<Refusal>>,
+    /// The reason why a confirmation has turned into a new preview.
+    pub(crate) outdated: Option<Error>,
 }
 
 impl Visit {
+    /// The values for the page's form: those that were typed if it was refused, or else those of the URL.
+    pub(crate) fn typed(&self) -> &Fields {
+        self.refusal.as_ref().map_or(&self.query, |it| &it.fields)
+    }
+
     /// The visitor's own connections. Those of a GET request do not wait for brokers that are known not to answer.
     pub(crate) fn admin(&self) -> &Admin {
         match &self.health {

@@ -45,10 +45,11 @@ fn details(change: &Change) -> String {
     let facts = change
         .facts
         .iter()
+        .filter(|(label, _)| !change.private.contains(&label.as_str()))
         .map(|(label, value)| format!("{label}: {value}"));
     let rows = change.rows.iter().map(|row| {
         let cells = change.columns.iter().zip(row);
-        let cells = cells.filter(|(column, _)| !change.private_columns.contains(&column.as_str()));
+        let cells = cells.filter(|(column, _)| !change.private.contains(&column.as_str()));
         Vec::from_iter(cells.map(|(column, cell)| format!("{column}: {cell}"))).join(", ")
     });
     Vec::from_iter(facts.chain(rows)).join("; ")
@@ -83,7 +84,8 @@ mod tests {
         let change = Change::new(Section::Topics, "Send", "/")
             .fact("From", "orders")
             .table(&["Record", "Value"], [vec!["0:7".into(), "secret".into()]])
-            .private_columns(&["Value"])
+            .fact("Key", "secret")
+            .private(&["Key", "Value"])
             .command(
                 CommandLine::verbatim("produce")
                     .private_stdin("sécret")

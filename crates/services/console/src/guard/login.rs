@@ -4,7 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use askama::Template;
 use axum::{
-    extract::{FromRequest as _, Request},
+    extract::Request,
     http::{Method, StatusCode, header, uri::PathAndQuery},
     response::{IntoResponse, Redirect, Response},
 };
@@ -73,7 +73,7 @@ impl Door {
         let address = request.extensions().get::<Peer>().map(|it| it.address.ip());
         let previous = self.find(&request);
         let form = match token::check(request, self.csrf()?, MAX_FORM_BYTES).await {
-            Ok(request) => Fields::from_request(request, &()).await?,
+            Ok(request) => Fields::decode(request.body()),
             Err(error) => return self.page(settings, &Fields::default(), Some(error)),
         };
         let attempt = async {

@@ -1,7 +1,7 @@
 //! The check of a posted form: its size and its CSRF token.
 
 use axum::{
-    body::{Body, to_bytes},
+    body::{Bytes, to_bytes},
     extract::Request,
     http::{HeaderValue, StatusCode},
 };
@@ -13,7 +13,11 @@ use crate::error::{Error, Result};
 const MAX_FIELDS: usize = 50_000;
 
 /// Reads a body of at most `limit` bytes, and requires `expected` in its field `csrf` or in `x-csrf-token`.
-pub(super) async fn check(request: Request, expected: &str, limit: usize) -> Result<Request> {
+pub(super) async fn check(
+    request: Request,
+    expected: &str,
+    limit: usize,
+) -> Result<Request<Bytes>> {
     let (parts, body) = request.into_parts();
     let too_large = || {
         let size = crate::format::bytes(limit);
@@ -33,5 +37,5 @@ pub(super) async fn check(request: Request, expected: &str, limit: usize) -> Res
             "The form is out of date. Reload its page and try again.",
         ));
     }
-    Ok(Request::from_parts(parts, Body::from(body)))
+    Ok(Request::from_parts(parts, body))
 }

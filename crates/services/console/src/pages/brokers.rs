@@ -45,10 +45,10 @@ impl askama::filters::HtmlSafe for BrokerTable<'_> {}
 impl<'a> BrokerTable<'a> {
     pub(super) fn new(snapshot: &'a Snapshot, health: &Health, mut list: Listing) -> Self {
         let mut rows: Vec<_> = snapshot.brokers.values().collect();
-        let running = rows.iter().filter(|it| it.answers()).count();
+        let running = rows.iter().filter(|it| it.shares_load()).count();
         let leaders: usize = rows
             .iter()
-            .filter(|it| it.answers())
+            .filter(|it| it.shares_load())
             .map(|it| it.leaders)
             .sum();
         list.sort(&mut rows, |row, column| match column {
@@ -74,7 +74,7 @@ impl<'a> BrokerTable<'a> {
     /// How far the broker's number of leaders is from the mean, and whether moving leaders would be worthwhile.
     fn skew(&self, broker: &Broker) -> (String, bool) {
         let excess = broker.leaders as f64 - self.mean_leaders;
-        if !broker.answers() || self.mean_leaders == 0.0 {
+        if !broker.shares_load() || self.mean_leaders == 0.0 {
             return (format::percent(None::<f64>), false);
         }
         let percent = (excess / self.mean_leaders * 100.0).round();

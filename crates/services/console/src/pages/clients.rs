@@ -21,7 +21,7 @@ use crate::{
 const NAMED_TOPICS: usize = 3;
 /// The query fields of the list's filters, with their labels.
 const FILTERS: [(&str, &str); 3] = [
-    ("topic", "Topic"),
+    ("topic", "Topic (exact name)"),
     ("library", "Library"),
     ("older", "Older than version"),
 ];
@@ -66,10 +66,9 @@ fn topics(flows: &BTreeMap<String, Flow>) -> String {
 
 #[derive(Template)]
 #[template(path = "clients/list.html")]
-struct ListPage<'a> {
+struct ListPage {
     frame: Frame,
     list: Listing,
-    query: &'a Fields,
     has_internal: bool,
     is_filtered: bool,
     rows: Vec<Client>,
@@ -81,7 +80,7 @@ fn filter(query: &Fields) -> Result<Filter> {
     let field = |name| Some(query.text(name).trim()).filter(|it| !it.is_empty());
     let version = |text| {
         Version::parse(text)
-            .ok_or_else(|| Error::invalid("A version begins with a number, as in 3.9."))
+            .ok_or_else(|| Error::invalid("A version begins with a number, as in 3.9.").at("older"))
     };
     Ok(Filter {
         topic: field("topic").map(str::to_owned),
@@ -123,7 +122,6 @@ async fn list(visit: Visit) -> Result<Response> {
     });
     render(&ListPage {
         frame: visit.frame(Section::Clients, "Clients"),
-        query: &visit.query,
         has_internal: filter.has_internal,
         is_filtered: list.is_searching()
             || FILTERS.iter().any(|it| !visit.query.text(it.0).is_empty()),

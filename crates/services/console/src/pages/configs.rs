@@ -50,20 +50,18 @@ impl Row {
     }
 
     /// The value that would apply without the resource's own.
-    fn inherited(&self) -> Option<&str> {
+    fn inherited(&self) -> Option<String> {
         let mut synonyms = self.entry.synonyms.iter();
-        let (name, value, _) = synonyms.find(|(.., source)| *source != self.entry.source)?;
-        // A synonym such as `log.retention.hours` has another unit.
-        let unit = |key: &str| key.rsplit('.').next().map(str::to_owned);
-        value
-            .as_deref()
-            .filter(|_| unit(name) == unit(&self.entry.name))
+        let is_inherited = |source: &i8| !self.is_own || *source != self.entry.source;
+        let (name, value, _) =
+            synonyms.find(|(_, value, source)| value.is_some() && is_inherited(source))?;
+        units::of_synonym(&self.entry.name, name, value.as_deref()?)
     }
 
     /// The inherited value, if the resource's own differs from it.
-    fn overridden(&self) -> Option<&str> {
+    fn overridden(&self) -> Option<String> {
         self.inherited()
-            .filter(|it| self.is_own && *it != self.value())
+            .filter(|it| self.is_own && it != self.value())
     }
 
     fn source(&self) -> &'static str {
@@ -99,15 +97,9 @@ impl Row {
             .or_else(|| self.refusal.filter(|_| self.is_editable()))
     }
 
-    /// The values of an enumerated setting, and whether each is the current one.
-    fn choices(&self) -> Option<Vec<(bool, String)>> {
-        let values = catalog::choices(self.key?, self.value())?;
-        Some(
-            values
-                .into_iter()
-                .map(|it| (it == self.value(), it))
-                .collect(),
-        )
+    /// The values of an enumerated setting.
+    fn choices(&self) -> Option<Vec<String>> {
+        catalog::choices(self.key?, self.value())
     }
 }
 

@@ -6,7 +6,8 @@ mod detail;
 mod list;
 mod queue;
 mod reset;
-mod reset_plan;
+mod reset_fields;
+mod skip;
 
 use std::collections::BTreeMap;
 
@@ -40,6 +41,7 @@ pub(super) fn routes() -> Router {
             "/groups/{id}/reset",
             get(reset::form).merge(post(reset::apply)),
         )
+        .route("/groups/{id}/skip", post(skip::apply))
         .route("/groups/{id}/delete", post(delete::group))
         .route("/groups/{id}/delete-offsets", post(delete::offsets))
 }

@@ -22,6 +22,7 @@ mod resend;
 mod row;
 mod search;
 mod selection;
+mod skip;
 mod stream;
 mod syntax;
 mod text;
@@ -35,6 +36,7 @@ use crate::routing::{get, post};
 pub(super) use self::{
     context::{Context, Slots},
     latest_ids::{LATEST_RECORDS, LatestIds},
+    skip::Excerpt,
     syntax::json::indent,
     text::Shown,
 };
@@ -60,7 +62,7 @@ pub(super) fn routes() -> Router {
         .route(&path("/{partition}/{offset}"), get(detail::page))
         .route(&path("/{partition}/{offset}/key"), get(detail::key))
         .route(&path("/{partition}/{offset}/value"), get(detail::value))
-        .route(&path("/{partition}/{offset}/skip"), get(detail::skip))
+        .route(&path("/{partition}/{offset}/skip"), get(skip::page))
 }
 
 /// A record at partition 2, offset 7.

@@ -1,5 +1,6 @@
 //! The subjects of the schema registry, and the Schemas tab of a topic.
 
+mod delete;
 mod diff;
 mod draft;
 mod ids;
@@ -28,6 +29,7 @@ pub(super) fn routes() -> Router {
         .route("/schemas/register", post(draft::register))
         .route("/schemas/ids/{id}", get(ids::page))
         .route("/schemas/subjects/{name}", get(subject::page))
+        .route("/schemas/subjects/{name}/delete", post(delete::subject))
         .route("/schemas/subjects/{name}/diff", get(subject::differences))
         .route("/schemas/subjects/{name}/topics", get(usage::page))
         .route("/topics/{name}/schemas", get(topic::page))

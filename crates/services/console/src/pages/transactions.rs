@@ -161,19 +161,42 @@ async fn terminate(visit: Visit, Name(id): Name, form: Fields) -> Result<Respons
         .command("transactions")
         .arg("forceTerminateTransaction")
         .option("--transactionalId", &id);
+    let (effect, result) = match transaction.state {
+        TransactionState::Ongoing => (
+            "The open transaction is aborted, so read_committed consumers never see its records.",
+            "Aborted its open transaction.",
+        ),
+        state if is_open(state) => (
+            "The transaction is ending already, and keeps its outcome.",
+            "Its transaction was ending already.",
+        ),
+        _ => (
+            "No transaction is open, so no record is affected.",
+            "It had no open transaction.",
+        ),
+    };
     let change = Change::new(Section::Transactions, "Terminate transaction", path_of(&id))
         .fact("Transactional id", &id)
         .fact("State", transaction.state)
-        .table(&["Partition"], transaction.partitions.iter().map(|it| vec![it.to_string()]))
+        .table(
+            &["Partition"],
+            transaction.partitions.iter().map(|it| vec![it.to_string()]),
+        )
         .command(line)
-        .destructive(
-            "The open transaction is aborted, so read_committed consumers never see its records. The producer is \
-             fenced, and fails until it is restarted.",
-        );
+        .depends_on(
+            "the producer has restarted or begun another transaction",
+            format_args!(
+                "{} {} {:?}",
+                transaction.producer_id, transaction.producer_epoch, transaction.start_time_ms
+            ),
+        )
+        .destructive(format!(
+            "{effect} The producer is fenced, and fails until it is restarted."
+        ));
     let action = async {
         visit.admin().force_terminate_transaction(&id).await?;
         Ok(Done::new(
-            format!("Terminated the transaction of {id}."),
+            format!("Fenced the producer {id}. {result}"),
             path_of(&id),
         ))
     };

@@ -27,6 +27,8 @@ pub(crate) enum Right {
     Read,
     /// Registering a version.
     Write,
+    /// Deleting it.
+    Delete,
 }
 
 impl Right {
@@ -36,6 +38,7 @@ impl Right {
             Self::Describe => (1 << 8, "Describe"),
             Self::Read => (1 << 3 | 1 << 4, "Read or Write"),
             Self::Write => (1 << 4, "Write"),
+            Self::Delete => (1 << 6, "Delete"),
         }
     }
 }

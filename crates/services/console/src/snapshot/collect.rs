@@ -30,7 +30,7 @@ use crate::{
     verdicts::{missing_groups, partition_state},
 };
 
-/// The longest wait for the owners of topics, which a frozen broker can cause.
+/// The longest wait for the owners of topics and the marks of drained brokers, which a frozen broker can cause.
 const OWNER_PATIENCE: Duration = Duration::from_secs(2);
 
 impl Snapshot {
@@ -39,8 +39,9 @@ impl Snapshot {
         let began = Instant::now();
         let metadata = admin.describe_all_partitions().await?;
         let names = Vec::from_iter(metadata.topics.keys().map(|it| &**it));
-        let (owners, readings, missing) = tokio::join!(
+        let (owners, drained, readings, missing) = tokio::join!(
             timeout(OWNER_PATIENCE, admin.system_topics(&names)),
+            timeout(OWNER_PATIENCE, admin.drained_brokers()),
             readings_of(admin, &metadata, health),
             missing_groups(admin, health)
         );
@@ -48,6 +49,13 @@ impl Snapshot {
         // An unknown owner only affects the lists. The page of unused topics asks again, and shows the error.
         for (topic, owner) in snapshot.topics.values_mut().zip(owners.unwrap_or_default()) {
             topic.is_internal |= matches!(owner, Ok(Some(_)));
+        }
+        // A visitor who may not read the marks sees a drained broker as running, which it is.
+        for id in drained.into_iter().flatten().flatten() {
+            snapshot
+                .brokers
+                .entry(id)
+                .and_modify(|it| it.is_drained = true);
         }
         for (partition, offset) in readings.offsets {
             let topic = snapshot.topics.get_mut(&partition.topic);
@@ -163,6 +171,7 @@ impl Snapshot {
             id,
             node: None,
             state: None,
+            is_drained: false,
             replicas: 0,
             leaders: 0,
             preferred: 0,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use askama::Template;
 use ottla_advisor::health::{Health, Status};
 
-use super::Verdict;
+use super::{FormState, Verdict};
 use crate::{session::Receipt, snapshot::Snapshot, verdicts::lacks_controller, visit::Visit};
 
 /// An entry of the navigation.
@@ -130,6 +130,7 @@ pub(crate) struct Frame {
     pub(crate) age: Duration,
     /// The headline of the verdict, if the cluster has a problem.
     pub(crate) alarm: Option<Verdict>,
+    pub(crate) form: FormState,
 }
 
 impl Visit {
@@ -140,6 +141,7 @@ impl Visit {
         Frame {
             age: health.map_or(Duration::ZERO, Health::age),
             alarm: health.filter(is_alarming).map(Verdict::brief),
+            form: FormState::of(self),
             title: title.into(),
             section: Some(section),
             cluster: self.settings.bootstrap_servers(),

@@ -143,9 +143,9 @@ impl Listing {
 
     /// The fields of the URL other than `name`, without those that a new view resets.
     fn fields_without<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
-        self.query
-            .iter()
-            .filter(move |(it, _)| ![name, "page", "done"].contains(it))
+        self.query.iter().filter(move |(it, _)| {
+            ![name, "page", "done", crate::guard::REFUSED_FIELD].contains(it)
+        })
     }
 
     /// The URL of the first page with the field `name` replaced, or removed if `value` is empty.

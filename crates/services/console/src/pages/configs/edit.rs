@@ -3,7 +3,8 @@
 use std::slice;
 
 use axum::response::Response;
-use ottla_client::{Admin, AlterConfig, ConfigResource};
+use ottla_client::{Admin, AlterConfig, ConfigResource, ErrorCode};
+use ottla_operations::records::Topic;
 use ottla_types::{Saturate, system_topics::SystemTopic};
 
 use super::{Row, catalog, describe, hazards::Proposal, section, units};
@@ -31,26 +32,28 @@ pub(crate) async fn change(
         Error::invalid(format!("The console cannot change the setting \"{name}\"."))
     })?;
     let value = (!form.has("reset"))
-        .then(|| units::parse(name, form.text("value")))
+        .then(|| units::parse(name, form.text("value")).map_err(|it| it.at("value")))
         .transpose()?;
-    let (alteration, message) = match &value {
-        Some(value) => (
-            AlterConfig::set(name, value),
-            format!("Set {name} to {}.", units::describe(name, value)),
-        ),
-        None => (AlterConfig::delete(name), format!("Reset {name}.")),
+    let alteration = match &value {
+        Some(value) => AlterConfig::set(name, value),
+        None => AlterConfig::delete(name),
     };
     let (label, back) = match resource.kind {
         ConfigResource::TOPIC => ("Topic", urls::topic(&resource.name) + "/settings"),
         _ => ("Broker", format!("/brokers/{}", resource.name)),
     };
-    let new = value.as_deref().or_else(|| row.inherited());
-    let new_text = new.map(|it| units::describe(name, it));
+    let new = value.clone().or_else(|| row.inherited());
+    let new = new.as_deref();
+    let new_text = new.map_or_else(
+        || "The inherited value".to_owned(),
+        |it| units::describe(name, it),
+    );
+    let old_text = units::describe(name, row.value());
     let mut change = Change::new(section(resource), "Change setting", &back)
         .fact(label, &resource.name)
         .fact("Setting", name)
-        .fact("Now", units::describe(name, row.value()))
-        .fact("New", new_text.as_deref().unwrap_or("The inherited value"))
+        .fact("Now", &old_text)
+        .fact("New", &new_text)
         .command(command(visit, resource, &alteration));
     if may_delete_records(name, row.value(), new) {
         change = change
@@ -63,21 +66,33 @@ pub(crate) async fn change(
     }
     change = row.no_effect.iter().fold(change, Change::warning);
     let alterations = slice::from_ref(&alteration);
-    if !form.has("confirmed") {
-        if let Err(error) = admin.validate_configs(resource, alterations).await {
-            change = change.failed_validation(error);
+    match admin.validate_configs(resource, alterations).await {
+        Err(error) if error.code() == Some(ErrorCode::INVALID_CONFIG) && value.is_some() => {
+            return Err(Error::from(error).at("value"));
         }
-        change = match new {
-            Some(new) => add_hazards(change, admin, resource, &rows, (name, new)).await,
-            None => {
-                change.unchecked("The inherited value is unknown, and so is its effect on writes.")
-            }
-        };
+        Err(error) => change = change.failed_validation(error),
+        Ok(()) => {}
     }
+    let mut replicas = None;
+    if resource.kind == ConfigResource::TOPIC {
+        let topic = Topic::open(admin, &resource.name).await?;
+        let partitions = topic.metadata().partitions.iter();
+        replicas = partitions.map(|it| it.replicas.len().saturate()).min();
+        change = change.of_topic(topic.metadata().id);
+    }
+    change = match new {
+        Some(new) => add_hazards(change, resource, &rows, (name, new), replicas),
+        None => change.unchecked("The inherited value is unknown, and so is its effect on writes."),
+    };
     let action = async {
         admin.alter_configs(resource, alterations).await?;
         settle(|| is_visible(admin, resource, &alteration)).await;
-        Ok(Done::new(message, &back))
+        let message = match (&value, new) {
+            (Some(_), _) => format!("Set {name} to {new_text}."),
+            (None, Some(_)) => format!("Reset {name}. It now inherits {new_text}."),
+            (None, None) => format!("Reset {name}."),
+        };
+        Ok(Done::new(format!("{message} It was {old_text}."), &back))
     };
     change.run(visit, form, action).await
 }
@@ -111,24 +126,15 @@ async fn is_visible(admin: &Admin, resource: &ConfigResource, alteration: &Alter
         .any(|it| it.value.as_ref().filter(|_| it.is_set_on(resource)) == alteration.value.as_ref())
 }
 
-/// Warns of the writes that fail once the setting `name` is `new`.
-async fn add_hazards(
+/// Warns of the writes that fail once the setting `name` is `new`. `replicas` is the fewest that a partition of the topic has.
+fn add_hazards(
     mut change: Change,
-    admin: &Admin,
     resource: &ConfigResource,
     rows: &[Row],
     (name, new): (&str, &str),
+    replicas: Option<i64>,
 ) -> Change {
     let is_topic = resource.kind == ConfigResource::TOPIC;
-    let mut replicas = None;
-    if is_topic && name == "min.insync.replicas" {
-        match replication_factor(admin, &resource.name).await {
-            Ok(factor) => replicas = factor,
-            Err(error) => {
-                change = change.unchecked(format!("The replication factor is unknown: {error}"))
-            }
-        }
-    }
     let values = rows
         .iter()
         .map(|it| (&*it.entry.name, it.value()))
@@ -144,17 +150,6 @@ async fn add_hazards(
     }
     let warnings = proposal.warnings(Some(inheritor.unwrap_or(name)));
     warnings.into_iter().fold(change, Change::warning)
-}
-
-/// The fewest replicas that a partition of `topic` has.
-async fn replication_factor(admin: &Admin, topic: &str) -> Result<Option<i64>> {
-    let metadata = admin.describe_partitions(&[topic.into()]).await?;
-    let partitions = metadata
-        .topics
-        .get(topic)
-        .into_iter()
-        .flat_map(|it| &it.partitions);
-    Ok(partitions.map(|it| it.replicas.len().saturate()).min())
 }
 
 /// Whether the change shortens retention or changes the cleanup policy. An unknown `new` value may do so.

@@ -20,7 +20,11 @@ const CONSEQUENCE: &str = "The offsets below are lost. Consumers that start agai
 
 /// The description of a change that deletes the offsets in `found`.
 fn change(title: &str, found: &GroupLag) -> Change {
-    let rows = found.partitions.iter().map(|(partition, it)| {
+    let with_offset = found
+        .partitions
+        .iter()
+        .filter(|(_, it)| it.committed.is_some());
+    let rows = with_offset.map(|(partition, it)| {
         vec![
             partition.to_string(),
             format::count(it.committed),
@@ -30,6 +34,7 @@ fn change(title: &str, found: &GroupLag) -> Change {
     Change::new(Section::Groups, title, urls::group(&found.group.id))
         .fact("Group", &found.group.id)
         .table(&["Partition", "Offset", "Lag"], rows)
+        .informational(&["Lag"])
         .destructive(CONSEQUENCE)
 }
 
@@ -55,7 +60,7 @@ pub(super) async fn offsets(visit: Visit, Name(id): Name, form: Fields) -> Resul
     let mut found = find(visit.admin(), &id).await?;
     found
         .partitions
-        .retain(|partition, _| *partition.topic == topic);
+        .retain(|partition, it| *partition.topic == topic && it.committed.is_some());
     if found.partitions.is_empty() {
         return Err(Error::not_found(format!(
             "The group has no offsets in {topic}."

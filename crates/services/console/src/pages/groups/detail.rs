@@ -13,7 +13,7 @@ use ottla_client::{
     },
 };
 
-use super::{by_topic, dead_letters::DeadLetters, find, queue::Queue, tone};
+use super::{by_topic, dead_letters::DeadLetters, find, queue::Queue, skip, tone};
 use crate::{
     command::CommandLine,
     error::{Error, Result},
@@ -78,36 +78,19 @@ impl Page<'_> {
         urls::with_query(&self.path, [("view", "members"), ("q", &member.id)])
     }
 
-    /// The reset that skips the next record of `row`, if there is one.
-    fn skip_link(&self, row: &PartitionRow<'_>) -> Option<String> {
-        let next = row.next_record().filter(|_| !self.frame.read_only)?;
-        let link = row.link(&format!("{}/reset", self.path), next + 1, true);
-        Some(format!("{link}&at={next}"))
+    fn offers_skip(&self, row: &PartitionRow<'_>) -> bool {
+        !self.frame.read_only && skip::next_offset(self.group, row.position).is_some()
     }
 }
 
 impl PartitionRow<'_> {
-    /// The offset of the first record that the group has not consumed, if the partition has one.
-    fn next_record(&self) -> Option<i64> {
-        self.position
-            .committed
-            .filter(|it| Some(*it) < self.position.end)
-    }
-
+    /// The link to the records from the first waiting one on.
     fn record_link(&self) -> Option<String> {
         let path = format!("{}/records?from=offset", urls::topic(&self.partition.topic));
-        Some(self.link(&path, self.next_record()?, false))
-    }
-
-    fn link(&self, path: &str, offset: i64, names_topic: bool) -> String {
-        let (index, offset) = (self.partition.partition.to_string(), offset.to_string());
-        let topic = names_topic.then_some(("topic", &*self.partition.topic));
-        urls::with_query(
-            path,
-            topic
-                .into_iter()
-                .chain([("partition", &*index), ("offset", &*offset)]),
-        )
+        let index = self.partition.partition.to_string();
+        let offset = self.position.next_offset()?.to_string();
+        let fields = [("partition", &*index), ("offset", &*offset)];
+        Some(urls::with_query(&path, fields))
     }
 }
 
@@ -175,12 +158,7 @@ fn host_of(member: &GroupMember) -> &str {
 
 pub(super) async fn show(visit: Visit, Name(id): Name) -> Result<Response> {
     let admin = visit.admin();
-    let whole = async {
-        let mut found = admin.with_whole_topics(find(admin, &id).await?).await?;
-        admin.correct_lags(std::slice::from_mut(&mut found)).await;
-        Ok::<_, Error>(found)
-    };
-    let (found, diagnosis) = join(whole, why::lag(admin, &id, Duration::ZERO)).await;
+    let (found, diagnosis) = join(find(admin, &id), why::lag(admin, &id, Duration::ZERO)).await;
     let mut found = found?;
     let is_mirror = found.is_mirror();
     if is_mirror {
@@ -212,7 +190,7 @@ pub(super) async fn show(visit: Visit, Name(id): Name) -> Result<Response> {
         group: &found.group,
         path: urls::group(&id),
         tone: tone(found.group.state),
-        verdict: diagnosis.as_ref().ok().and_then(|it| it.verdict.clone()),
+        verdict: found.verdict.clone(),
         lag: Lag::of_group(&found),
         time_lag: times.pop().unwrap_or_default(),
         is_mirror,

@@ -1,7 +1,5 @@
 //! The list of groups.
 
-use std::collections::BTreeMap;
-
 use askama::Template;
 use axum::response::Response;
 use ottla_client::admin::groups::{
@@ -141,15 +139,10 @@ pub(super) async fn show(visit: Visit) -> Result<Response> {
 
 async fn rows(visit: &Visit, groups: Vec<GroupListing>) -> Vec<Row> {
     let mut lags = visit.admin().group_lags(&groups).await;
-    let mut known = Vec::from_iter(lags.values().flatten().cloned());
-    let verdicts = visit.admin().correct_lags(&mut known).await;
-    let mut verdicts =
-        BTreeMap::from_iter(known.iter().map(|it| it.group.id.clone()).zip(verdicts));
-    lags.extend(known.into_iter().map(|it| (it.group.id.clone(), Ok(it))));
     let rows = groups.into_iter().map(|group| {
         let lag = lags.remove(&group.id);
         let mut row = Row {
-            verdict: verdicts.remove(&group.id),
+            verdict: lag.iter().flatten().find_map(|it| it.verdict.clone()),
             group,
             members: None,
             topics: Vec::new(),

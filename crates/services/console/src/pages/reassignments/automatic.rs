@@ -28,7 +28,9 @@ pub(super) async fn set_mode(visit: Visit, form: Fields) -> Result<Response> {
         ),
         _ => return Err(Error::invalid("The mode must be on or paused.")),
     };
+    let status = Balancer::new(visit.admin()).automatic_status().await?;
     let change = Change::new(Section::Reassignments, title, PATH)
+        .fact("Now", status.map_or(Mode::Off, |it| it.mode).name())
         .fact("ottla.balance.mode of all brokers", mode.name())
         .warning(effect)
         .command(visit.command("balance").option("--auto", action));

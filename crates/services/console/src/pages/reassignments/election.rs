@@ -1,7 +1,7 @@
 //! The election of preferred leaders.
 
 use axum::response::Response;
-use ottla_client::{ErrorCode, admin::partitions::ElectionType};
+use ottla_client::{ErrorCode, TopicPartition, admin::partitions::ElectionType};
 
 use super::PATH;
 use crate::{
@@ -17,6 +17,7 @@ use crate::{
 pub(super) async fn elect(visit: Visit, form: Fields) -> Result<Response> {
     let metadata = visit.admin().describe_all_partitions().await?;
     let mut rows = Vec::new();
+    let mut displaced = Vec::new();
     for (name, topic) in &metadata.topics {
         for partition in &topic.partitions {
             let Some(preferred) = partition
@@ -32,6 +33,7 @@ pub(super) async fn elect(visit: Visit, form: Fields) -> Result<Response> {
                 " (not in sync, so it cannot lead yet)"
             };
             let leader = Some(partition.leader).filter(|it| *it >= 0);
+            displaced.push(TopicPartition::new(name.clone(), partition.index));
             rows.push(vec![
                 format!("{name}-{}", partition.index),
                 format::list(leader),
@@ -46,11 +48,13 @@ pub(super) async fn elect(visit: Visit, form: Fields) -> Result<Response> {
     let change = Change::new(Section::Reassignments, "Elect preferred leaders", PATH)
         .fact("Partitions", format::count(rows.len()))
         .table(&["Partition", "Leader now", "Preferred leader"], rows)
+        .informational(&["Partitions"])
+        .may_shrink()
         .command(line);
     let action = async {
         let mut results = visit
             .admin()
-            .elect_leaders(ElectionType::Preferred, None)
+            .elect_leaders(ElectionType::Preferred, Some(&displaced))
             .await?;
         let mut waiting = 0_usize;
         results.retain(|_, result| {
@@ -71,7 +75,7 @@ pub(super) async fn elect(visit: Visit, form: Fields) -> Result<Response> {
                 format::plural(waiting, "partition")
             );
         }
-        Ok(Done::new(message, PATH))
+        Ok(Done::new(message, PATH).complete_if(waiting == 0))
     };
     change.run(&visit, &form, action).await
 }

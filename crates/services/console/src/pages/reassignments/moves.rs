@@ -46,7 +46,7 @@ fn partitions_of<'a>(
 
 pub(super) async fn form(visit: Visit) -> Result<Response> {
     let topic = visit.query.get("topic");
-    let only: Option<i32> = visit.query.optional("partition")?;
+    let only: Option<i32> = visit.query.number("partition", 0)?;
     let metadata = visit
         .admin()
         .describe_partitions(&Vec::from_iter(topic.map(Into::into)))
@@ -107,8 +107,9 @@ fn command(
 
 pub(super) async fn start(visit: Visit, form: Fields) -> Result<Response> {
     let admin = visit.admin();
-    let (topic, index): (String, i32) = (form.required("topic")?, form.required("partition")?);
-    let target = parse_brokers(form.text("replicas"))?;
+    let topic: String = form.required("topic")?;
+    let index: i32 = form.required_number("partition", 0)?;
+    let target = parse_brokers(form.text("replicas")).map_err(|it| it.at("replicas"))?;
     let partition = TopicPartition::new(&*topic, index);
     let ongoing = admin.list_partition_reassignments().await?;
     let metadata = admin.describe_partitions(&[topic.as_str().into()]).await?;
@@ -119,7 +120,8 @@ pub(super) async fn start(visit: Visit, form: Fields) -> Result<Response> {
         .ok_or_else(|| Error::not_found(format!("The partition {partition} does not exist.")))?;
     check_target(&target, &found.replicas, |id| {
         metadata.brokers.contains_key(id)
-    })?;
+    })
+    .map_err(|it| it.at("replicas"))?;
     let current = ongoing
         .get(&partition)
         .map_or_else(|| found.replicas.clone(), |it| it.original());
@@ -130,9 +132,15 @@ pub(super) async fn start(visit: Visit, form: Fields) -> Result<Response> {
         .fact("Replicas now", format::list(&current))
         .fact("New replicas", format::list(&target))
         .command(command(&visit, "--execute --additional", &targets));
-    if ongoing.contains_key(&partition) {
-        change =
-            change.warning("The partition is already moving. These replicas replace its target.");
+    change = metadata
+        .topics
+        .values()
+        .fold(change, |change, it| change.of_topic(it.id));
+    if let Some(moving) = ongoing.get(&partition) {
+        change = change.warning(format!(
+            "The partition is already moving to {}. These replicas replace its target.",
+            format::list(moving.target())
+        ));
     }
     if target.iter().any(|id| !current.contains(id)) {
         change = change.warning("The copy is not throttled, unlike those of a balance or drain.");
@@ -159,10 +167,10 @@ pub(super) async fn start(visit: Visit, form: Fields) -> Result<Response> {
     change.run(&visit, &form, action).await
 }
 
-/// Cancels the moves that the field `partitions` lists, or with `all`, those that the preview has shown.
+/// Cancels the moves that the field `partitions` lists, or with `all`, every move.
 pub(super) async fn cancel(visit: Visit, form: Fields) -> Result<Response> {
     let mut ongoing = visit.admin().list_partition_reassignments().await?;
-    if form.has("partitions") || !form.has("all") {
+    if !form.has("all") {
         let named: BTreeSet<_> = form.text("partitions").split(' ').collect();
         ongoing.retain(|partition, _| named.contains(&*partition.to_string()));
     }
@@ -171,7 +179,6 @@ pub(super) async fn cancel(visit: Visit, form: Fields) -> Result<Response> {
             "There is no move to cancel. It may have just ended.",
         ));
     }
-    let names: Vec<_> = ongoing.keys().map(ToString::to_string).collect();
     let targets = ongoing
         .iter()
         .map(|(key, it)| (key.clone(), it.target()))
@@ -190,7 +197,7 @@ pub(super) async fn cancel(visit: Visit, form: Fields) -> Result<Response> {
             "The data that has been copied is deleted. Throttles stay. A balance or drain that a move belongs to stops \
              after its other current moves.",
         )
-        .pin("partitions", names.join(" "));
+        .may_shrink();
     let action = async {
         let partitions: Vec<_> = ongoing.keys().cloned().collect();
         let count = require_all(visit.admin().cancel_reassignments(&partitions).await)?;

@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use askama::Template;
 use axum::{Extension, http::StatusCode, response::Response};
-use ottla_advisor::balance::{BalanceError, Balancer, DEFAULT_THROTTLE, Goal, Move, Plan, Run};
+use ottla_advisor::balance::{
+    BalanceError, Balancer, DEFAULT_THROTTLE, Goal, Move, Plan, Run, Shortage,
+};
 
 use super::{
     PATH, command,
@@ -21,6 +23,7 @@ use crate::{
     format,
     session::random_token,
     ui::{Frame, Listing, Options, Section, SortKey, render},
+    urls,
     visit::Visit,
 };
 
@@ -35,6 +38,10 @@ struct Page<'a> {
     units: Options,
     list: Listing,
     proposal: Result<Proposal<'a>>,
+    /// Whether a field shows the error of `proposal`.
+    is_refused: bool,
+    /// The link to a plan that has to come first.
+    remedy: Option<String>,
 }
 
 struct Proposal<'a> {
@@ -67,11 +74,12 @@ fn has_effect(plan: &Plan) -> bool {
 
 fn goal(fields: &Fields) -> Result<Goal> {
     let topics = fields.text("topics").split([',', ' ']);
-    let goal = Goal::drain(parse_brokers(fields.text("drain"))?)
-        .excluding(parse_brokers(fields.text("exclude"))?)
+    let brokers = |name| parse_brokers(fields.text(name)).map_err(|it| it.at(name));
+    let goal = Goal::drain(brokers("drain")?)
+        .excluding(brokers("exclude")?)
         .ignoring_racks(fields.has("ignore_racks"))
         .for_topics(topics.filter(|it| !it.is_empty()))
-        .with_replication_factor(fields.optional("replication_factor")?);
+        .with_replication_factor(fields.number("replication_factor", 1)?);
     if goal.replication_factor.is_some() && !goal.drained.is_empty() {
         return Err(Error::invalid(
             "Drain the brokers and change the replication factor in separate plans.",
@@ -80,7 +88,8 @@ fn goal(fields: &Fields) -> Result<Goal> {
     match goal.drained.intersection(&goal.excluded).next() {
         Some(id) => Err(Error::invalid(format!(
             "Broker {id} cannot be both drained and excluded."
-        ))),
+        ))
+        .at("exclude")),
         None => Ok(goal),
     }
 }
@@ -97,6 +106,7 @@ fn throttle(fields: &Fields) -> Result<Option<u64>> {
     let rate = rate.filter(|rate| (1..=i64::MAX.cast_unsigned()).contains(rate));
     rate.map(Some).ok_or_else(|| {
         Error::invalid("The throttle must be a positive whole number of KiB/s, MiB/s or GiB/s.")
+            .at("throttle")
     })
 }
 
@@ -120,11 +130,24 @@ fn execution(visit: &Visit, goal: &Goal, throttle: Option<u64>) -> CommandLine {
     line.arg("--execute")
 }
 
+/// The link to the plan that lowers the replication factor of the topics that keep a broker from being drained.
+fn lowering(shortage: &Shortage) -> Option<String> {
+    let topics = shortage.first_topics().join(",");
+    let factor = shortage.brokers.to_string();
+    let fields = [("topics", &*topics), ("replication_factor", &*factor)];
+    (shortage.brokers > 0).then(|| urls::with_query("/reassignments/plan", fields))
+}
+
 pub(super) async fn show(visit: Visit, Extension(runs): Extension<Arc<Runs>>) -> Result<Response> {
+    let mut remedy = None;
     let planned = async {
         let (goal, throttle) = (goal(&visit.query)?, throttle(&visit.query)?);
         visit.check_controller()?;
-        Ok::<_, Error>((Balancer::new(visit.admin()).plan(&goal).await?, throttle))
+        let plan = Balancer::new(visit.admin()).plan(&goal).await;
+        if let Err(BalanceError::TooFewBrokers(shortage)) = &plan {
+            remedy = lowering(shortage);
+        }
+        Ok::<_, Error>((plan?, throttle))
     };
     let planned = planned.await;
     let mut list = visit.listing("name");
@@ -155,8 +178,11 @@ pub(super) async fn show(visit: Visit, Extension(runs): Extension<Arc<Runs>>) ->
         });
     let title =
         goal(&visit.query).map_or_else(|_| "Balance or drain".to_owned(), |it| title_of(&it));
+    let mut frame = visit.frame(Section::Reassignments, title);
     render(&Page {
-        frame: visit.frame(Section::Reassignments, title),
+        is_refused: frame.form.refuse(&visit.query, &proposal),
+        frame,
+        remedy,
         query: &visit.query,
         units: Options::new(UNITS.map(|(name, _)| name), visit.query.text("unit")),
         list,
@@ -187,6 +213,14 @@ pub(super) async fn start(
     let plan = plan.ok_or_else(|| {
         Error::invalid("The plan has expired or was already started. Plan again.")
     })?;
+    match Balancer::new(visit.admin()).check_plan(&plan).await {
+        Err(BalanceError::Changed(partition)) => {
+            return Err(Error::outdated(format!(
+                "Nothing was started, because the replicas of {partition} have changed since the plan was made. Review the new plan."
+            )));
+        }
+        checked => checked?,
+    }
     let (title, name) = (title_of(&plan.goal), name_of(&plan.goal));
     let change = Change::new(Section::Reassignments, &title, PATH)
         .command(execution(&visit, &plan.goal, throttle));
@@ -219,8 +253,9 @@ fn describe(visit: &Visit, title: &str, run: &Run, option: &str) -> Change {
                 .map_or_else(|| "The default".to_owned(), format::byte_rate),
         )
         .table(&["Latest moves", "From", "To"], rows)
+        .informational(&["Latest moves", "From", "To"])
+        .depends_on("another run has begun", format_args!("{:?}", run.goal()))
         .command(command(visit, run.goal()).arg(option))
-        .pin("run", title_of(run.goal()))
 }
 
 /// The cluster's run.
@@ -229,16 +264,6 @@ async fn recorded_run(visit: &Visit) -> Result<Run> {
     run.ok_or_else(|| {
         Error::not_found("There is no unfinished balance or drain. It may have just ended.")
     })
-}
-
-/// Checks that `run` has the goal that the preview has shown.
-fn check_same(run: &Run, form: &Fields) -> Result<()> {
-    if form.text("run") == title_of(run.goal()) {
-        return Ok(());
-    }
-    Err(Error::invalid(
-        "This is not the run of the preview. Check it, and confirm again.",
-    ))
 }
 
 pub(super) async fn resume(
@@ -255,7 +280,6 @@ pub(super) async fn resume(
     let change = describe(&visit, "Resume run", &run, "--resume")
         .warning("The run waits for these moves, and then executes a new plan for the same goal.");
     let action = async {
-        check_same(&run, &form)?;
         runs.start(
             owner(&visit),
             visit.admin().clone(),
@@ -279,7 +303,6 @@ pub(super) async fn cancel(
     let change = describe(&visit, "Cancel run", &run, "--cancel")
         .destructive("Moves that are under way are reverted, and the throttle is removed. Moves that have ended stay.");
     let action = async {
-        check_same(&run, &form)?;
         let reverted = runs.cancel(owner(&visit), visit.admin(), &run).await?;
         let message = format!(
             "Cancelled the run, and reverted {}.",
@@ -295,6 +318,9 @@ pub(super) async fn reopen(visit: Visit, form: Fields) -> Result<Response> {
     let [id] = parse_brokers(form.text("broker"))?[..] else {
         return Err(Error::invalid("Name one broker."));
     };
+    if !visit.admin().drained_brokers().await?.contains(&id) {
+        return Err(Error::not_found(format!("Broker {id} is not drained.")));
+    }
     let change = Change::new(Section::Reassignments, "Reopen broker", PATH)
         .fact("Broker", id.to_string())
         .warning("New topics and the next balance put replicas on it again.")

@@ -1,6 +1,6 @@
 //! The list of records, which is also the page around a search and a live tail.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, ops::Range, time::Duration};
 
 use askama::Template;
 use axum::{
@@ -8,8 +8,8 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use ottla_operations::records::{
-    Bounds, Budget, Cursor, Direction, Filter, Keep, MAX_PARTITIONS, Outcome, Record, Scan,
-    SearchKind, Stop,
+    Bounds, Budget, Cursor, Direction, Filter, Keep, MAX_PARTITIONS, Outcome, Record, Resolved,
+    Scan, SearchKind, Stop,
 };
 
 use super::{
@@ -17,7 +17,7 @@ use super::{
     context::Context,
     dead_letter::has_error_headers,
     row::Row,
-    selection::{ISOLATIONS, KINDS, Resolved, STARTS, Selection, Start},
+    selection::{ISOLATIONS, KINDS, STARTS, Selection, Start, start_of},
     views::VIEWS,
 };
 use crate::{
@@ -42,6 +42,8 @@ struct Page<'a> {
     is_live: bool,
     /// Whether a link has closed the topic to producers.
     is_closed: bool,
+    /// Whether a field shows the error of `list`.
+    is_refused: bool,
     /// `None` if the URL is invalid.
     selection: Option<Selection>,
     list: Result<List>,
@@ -56,6 +58,8 @@ struct List {
     /// The size of the selected partitions.
     summary: String,
     is_log_empty: bool,
+    /// The reason why a page of a topic with records has none.
+    absence: &'static str,
     has_dead_letters: bool,
     /// Label, `rel` and URL of the links to other pages.
     pager: Vec<(&'static str, &'static str, String)>,
@@ -71,19 +75,15 @@ pub(super) async fn live(context: Context) -> Result<Response> {
 }
 
 async fn show(context: &Context, is_live: bool) -> Result<Response> {
-    let selection = Selection::parse(&context.visit.query);
+    let selection = context.selection(&context.visit.query);
     let list = match &selection {
         Err(error) => Err(error.clone()),
         Ok(selection) if is_live => Ok(tail(context, selection)),
-        Ok(selection) if selection.is_search() => {
-            let fields = selection.fields();
-            let fields = fields.iter().map(|(name, value)| (*name, value.as_str()));
-            Ok(List {
-                source: Some(urls::with_query(&context.path("search"), fields)),
-                commands: commands::search(context, selection).into_iter().collect(),
-                ..List::default()
-            })
-        }
+        Ok(selection) if selection.is_search() => Ok(List {
+            source: Some(selection.exact_link(&context.path("search"), &[])),
+            commands: commands::search(context, selection).into_iter().collect(),
+            ..List::default()
+        }),
         Ok(selection) => read(context, selection).await,
     };
     let status = match &list {
@@ -92,9 +92,11 @@ async fn show(context: &Context, is_live: bool) -> Result<Response> {
         Ok(_) => StatusCode::OK,
     };
     let state = linking::state_of(context.visit.admin(), context.topic.name()).await;
+    let mut frame = context.frame(if is_live { "Live tail" } else { "Records" });
     let page = render(&Page {
         is_closed: linking::closure(state).is_some(),
-        frame: context.frame(if is_live { "Live tail" } else { "Records" }),
+        is_refused: frame.form.refuse(&context.visit.query, &list),
+        frame,
         header: context.header(),
         context,
         is_live,
@@ -108,7 +110,7 @@ fn tail(context: &Context, selection: &Selection) -> List {
     let mut command = commands::follow(
         &context.visit,
         context.topic.name(),
-        selection.shows_aborted,
+        selection.search.shows_aborted,
     );
     command = commands::decoding(command, context, selection.views, None);
     let partition = context.visit.query.text("partition");
@@ -125,14 +127,19 @@ fn tail(context: &Context, selection: &Selection) -> List {
 
 async fn read(context: &Context, selection: &Selection) -> Result<List> {
     let _slot = context.slots.short().await?;
-    let Resolved { plan, bounds } = selection.resolve_decoded(context, Keep::Preview).await?;
+    let Resolved {
+        plan,
+        bounds,
+        extents,
+        ..
+    } = selection.resolve_decoded(context, Keep::Preview).await?;
     let budget = Budget::new(selection.limit, MAX_BYTES, MAX_TIME);
     let scan = Scan::new(context.topic.clone(), plan, budget);
     let mut outcome = scan.collect(usize::MAX).await?;
     if (selection.start == Start::Newest) != (selection.direction() == Direction::Backward) {
         outcome.records.reverse();
     }
-    let pager = pager(&context.base, selection, &outcome, &bounds);
+    let pager = pager(&context.base, selection, &outcome, &extents);
     let Outcome {
         records,
         stop,
@@ -149,7 +156,7 @@ async fn read(context: &Context, selection: &Selection) -> Result<List> {
     }
     let sum = |part: fn(&Bounds) -> i64| bounds.values().map(part).fold(0, i64::saturating_add);
     let (offsets, unstable) = (sum(|it| it.end - it.start), sum(|it| it.end - it.stable));
-    if unstable > 0 && !selection.shows_aborted {
+    if unstable > 0 && !selection.search.shows_aborted {
         warnings.push(format!(
             "An open transaction hides the last {}. Choose “{}” under “More filters”.",
             format::plural(unstable, "offset"),
@@ -171,6 +178,18 @@ async fn read(context: &Context, selection: &Selection) -> Result<List> {
         rows: records.iter().map(row).collect(),
         source: None,
         is_log_empty: offsets == 0 && warnings.is_empty(),
+        absence: match selection.start {
+            _ if stop != Stop::End || !warnings.is_empty() => "Some offsets were not read.",
+            _ if selection.search.has_times() => {
+                "No further record has a timestamp within the chosen times."
+            }
+            Start::Offset(offset) if bounds.values().all(|it| it.end <= offset) => {
+                "The log ends before this offset."
+            }
+            _ => {
+                "Any remaining offsets hold transaction markers or aborted records, or were compacted."
+            }
+        },
         warnings,
         summary,
         has_dead_letters: records.iter().any(|it| has_error_headers(&it.content)),
@@ -183,19 +202,20 @@ pub(super) fn pager(
     base: &str,
     selection: &Selection,
     outcome: &Outcome,
-    bounds: &BTreeMap<i32, Bounds>,
+    extents: &BTreeMap<i32, Range<i64>>,
 ) -> Vec<(&'static str, &'static str, String)> {
     let (low, high) = match selection.direction() {
         Direction::Forward => (&outcome.start, &outcome.end),
         _ => (&outcome.end, &outcome.start),
     };
-    let link = |name: &str, cursor: &Cursor, edge: &dyn Fn(Bounds) -> i64| {
-        let has_more = |(partition, it): (&i32, &Bounds)| cursor.get(*partition) != Some(edge(*it));
+    let link = |name: &str, cursor: &Cursor, edge: fn(&Range<i64>) -> i64| {
+        let has_more =
+            |(partition, it): (&i32, &Range<i64>)| cursor.get(*partition) != Some(edge(it));
         let link = || selection.link(base, &[(name, &cursor.to_string())]);
-        bounds.iter().any(has_more).then(link)
+        extents.iter().any(has_more).then(link)
     };
-    let older = ("Older", link("before", low, &|it| it.start));
-    let newer = ("Newer", link("after", high, &|it| selection.end(it)));
+    let older = ("Older", link("before", low, |it| it.start));
+    let newer = ("Newer", link("after", high, |it| it.end));
     let links = match selection.start {
         Start::Newest => [newer, older],
         _ => [older, newer],
@@ -206,8 +226,12 @@ pub(super) fn pager(
         .collect()
 }
 
-/// One command for each partition that has records on the page.
+/// One command for each partition that has records on the page. A consumer would not skip the records of other times, so a
+/// selection with times gets the search for all its pages.
 fn read_commands(context: &Context, selection: &Selection, records: &[Record]) -> Vec<CommandLine> {
+    if selection.search.has_times() {
+        return commands::search(context, selection).into_iter().collect();
+    }
     let mut runs = BTreeMap::new();
     for record in records {
         let (first, count) = runs.entry(record.partition).or_insert((record.offset, 0));
@@ -219,7 +243,7 @@ fn read_commands(context: &Context, selection: &Selection, records: &[Record]) -
     let follow = commands::follow(
         &context.visit,
         context.topic.name(),
-        selection.shows_aborted,
+        selection.search.shows_aborted,
     );
     let follow = commands::decoding(follow, context, selection.views, Some(records));
     let command =
@@ -229,7 +253,7 @@ fn read_commands(context: &Context, selection: &Selection, records: &[Record]) -
 
 impl Page<'_> {
     fn field(&self, name: &str) -> &str {
-        self.context.visit.query.text(name)
+        self.frame.form.text(name)
     }
 
     /// The value and label of each option of the field `name`, and whether it is selected.
@@ -251,7 +275,10 @@ impl Page<'_> {
         if name == "keys" {
             options.insert(0, (String::new(), "Default".to_owned()));
         }
-        let chosen = self.field(name);
+        let chosen = match name {
+            "from" => start_of(self.context.visit.typed()).unwrap_or_else(|_| self.field(name)),
+            _ => self.field(name),
+        };
         if !chosen.is_empty() && options.iter().all(|(value, _)| value != chosen) {
             options.push((chosen.to_owned(), chosen.to_owned()));
         }
@@ -268,8 +295,16 @@ impl Page<'_> {
         link.unwrap_or(path)
     }
 
+    /// The link to the live tail, which has no start and no end.
+    fn live_link(&self) -> String {
+        let path = self.context.path("live");
+        let ends = ["from", "time", "offset", "until"].map(|it| (it, ""));
+        let link = self.selection.as_ref().map(|it| it.link(&path, &ends));
+        link.unwrap_or(path)
+    }
+
     fn reading(&self) -> Option<String> {
-        self.selection.as_ref()?.filter.reading()
+        self.selection.as_ref()?.search.filter.reading()
     }
 
     /// The link that repeats a search for text in values as a JSON query, if the text is one.
@@ -304,7 +339,7 @@ impl Page<'_> {
     fn is_invalid(error: &Error) -> bool {
         matches!(
             error.status,
-            StatusCode::BAD_REQUEST | StatusCode::NOT_FOUND
+            StatusCode::BAD_REQUEST | StatusCode::NOT_FOUND | StatusCode::CONFLICT
         )
     }
 }

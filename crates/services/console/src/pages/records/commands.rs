@@ -12,7 +12,7 @@ use super::{
     views::Views,
     write::choose_partition,
 };
-use crate::{command::CommandLine, visit::Visit};
+use crate::{command::CommandLine, format, visit::Visit};
 
 /// Larger records get no command line.
 const MAX_LINE_BYTES: usize = 4096;
@@ -77,31 +77,36 @@ pub(super) fn at(follow: CommandLine, partition: i32, offset: i64, count: usize)
         .option("--max-messages", count)
 }
 
-/// Runs the search of `selection`; `None` if it starts at a position that `ottla search` cannot name.
+/// Prints the records of `selection` on all its pages; `None` if its offsets are a part that `ottla search` cannot name.
 pub(super) fn search(context: &Context, selection: &Selection) -> Option<CommandLine> {
-    let fields = &context.visit.query;
-    if selection.after.is_some() || selection.before.is_some() {
+    let search = &selection.search;
+    if search.after.is_some() && search.before.is_some() {
         return None;
     }
-    let command = context.visit.command("search");
-    let query = fields.text("q");
-    let mut command = match fields.get("kind").unwrap_or("text") {
-        "exact-key" => command.option("--key", query),
-        part @ ("key" | "value" | "headers") => {
-            command.option("--text", query).option("--in", part)
-        }
-        kind => command.option(&format!("--{kind}"), query),
-    };
+    let mut command = context.visit.command("search");
+    if let Some(query) = selection.field("q") {
+        command = match selection.field("kind").unwrap_or("text").trim() {
+            "exact-key" => command.option("--key", query),
+            part @ ("key" | "value" | "headers") => {
+                command.option("--text", query).option("--in", part)
+            }
+            kind => command.option(&format!("--{kind}"), query),
+        };
+    }
     command = match selection.start {
         Start::Newest => command.arg("--newest-first"),
         Start::Beginning => command,
-        Start::Time(_) => command.option("--since", fields.text("time").trim()),
-        Start::Offset(_) => return None,
+        Start::Offset(offset) => command.option("--offset", offset),
     };
-    if let Some(partitions) = fields.get("partition") {
+    for (option, time) in [("--since", search.since), ("--until", search.until)] {
+        if let Some(time) = time {
+            command = command.option(option, format::exact_time(time));
+        }
+    }
+    if let Some(partitions) = selection.field("partition") {
         command = command.option("--partitions", partitions);
     }
-    if selection.shows_aborted {
+    if search.shows_aborted {
         command = command.option("--isolation-level", "read_uncommitted");
     }
     match formats(context, selection.views, None)[..] {

@@ -12,9 +12,10 @@ use tokio::{
     time::timeout,
 };
 
-use super::dead_letter::is_topic_name;
+use super::{dead_letter::is_topic_name, selection::Selection};
 use crate::{
     error::{Error, Result},
+    form::Fields,
     ui::{Frame, Section, TopicHeader, TopicTab},
     urls::{self, Name},
     visit::Visit,
@@ -69,6 +70,20 @@ pub(in crate::pages) struct Context {
 }
 
 impl Context {
+    pub(in crate::pages) async fn new(visit: Visit, slots: Slots, topic: &str) -> Result<Self> {
+        Ok(Self {
+            topic: open(&visit, topic).await?,
+            slots,
+            base: tab(topic),
+            visit,
+        })
+    }
+
+    /// The selection of this topic's records in `fields`.
+    pub(super) fn selection(&self, fields: &Fields) -> Result<Selection> {
+        Selection::parse(fields, self.topic.metadata().id)
+    }
+
     pub(in crate::pages) fn frame(&self, title: &str) -> Frame {
         let title = format!("{title} · {}", self.topic.name());
         self.visit.frame(Section::Topics, title)
@@ -90,12 +105,8 @@ impl<S: Send + Sync> FromRequestParts<S> for Context {
         let visit = Visit::from_request_parts(parts, state).await?;
         let Name(name) = Name::from_request_parts(parts, state).await?;
         let slots = parts.extensions.get().cloned();
-        Ok(Self {
-            topic: open(&visit, &name).await?,
-            slots: slots.ok_or_else(|| Error::internal("the route has no limit on scans"))?,
-            base: tab(&name),
-            visit,
-        })
+        let slots = slots.ok_or_else(|| Error::internal("the route has no limit on scans"))?;
+        Self::new(visit, slots, &name).await
     }
 }
 

@@ -1,7 +1,9 @@
 //! The headers with which share groups, Spring for Apache Kafka, Kafka Connect and Kafka Streams mark dead letters.
 
-use ottla_operations::records::Content;
+use ottla_operations::records::{Content, Topic};
+use ottla_types::extensions::names::DEAD_LETTER_TOPIC_HEADER;
 
+use super::selection::TOPIC_ID;
 use crate::urls;
 
 /// The header names of one framework.
@@ -29,7 +31,7 @@ const DIALECTS: [Dialect; 5] = [
         origin: "",
         message: "message",
         group: Some("__dlq.errors.group"),
-        marks: &["__dlq.errors."],
+        marks: &["__dlq.errors.", DEAD_LETTER_TOPIC_HEADER],
         is_binary: false,
     },
     Dialect {
@@ -81,6 +83,8 @@ const DIALECTS: [Dialect; 5] = [
 pub(super) struct Origin {
     pub(super) framework: &'static str,
     pub(super) topic: String,
+    /// The id of the topic. Only Ottla's brokers write it.
+    pub(super) topic_id: Option<String>,
     pub(super) partition: Option<i32>,
     pub(super) offset: Option<i64>,
     pub(super) message: Option<Vec<u8>>,
@@ -113,10 +117,18 @@ impl Origin {
             };
             (number >= 0).then_some(number)
         };
+        // An id before the topic's name belongs to an earlier failure.
+        let later = content.headers.iter().rev();
+        let mut later = later.take_while(|(name, _)| name != b"__dlq.errors.topic");
+        let topic_id = later.find(|(name, _)| name == DEAD_LETTER_TOPIC_HEADER.as_bytes());
+        let topic_id = topic_id
+            .filter(|_| dialect.name == SHARE_GROUP)
+            .and_then(|(_, id)| id.as_deref());
         let topic = str::from_utf8(header(dialect.origin, "topic")?).ok();
         Some(Self {
             framework: dialect.name,
             topic: topic.filter(|topic| is_topic_name(topic))?.to_owned(),
+            topic_id: topic_id.map(|it| String::from_utf8_lossy(it).into_owned()),
             partition: number("partition").and_then(|number| number.try_into().ok()),
             offset: number("offset"),
             message: header("", dialect.message).map(<[u8]>::to_vec),
@@ -130,11 +142,19 @@ impl Origin {
         self.framework == SHARE_GROUP
     }
 
+    /// Whether the letter's partition and offset are places in `topic`; `None` if the letter does not say.
+    pub(super) fn is_in(&self, topic: &Topic) -> Option<bool> {
+        Some(*self.topic_id.as_ref()? == topic.metadata().id.to_string())
+    }
+
     /// The link to the record, or to its topic.
     pub(super) fn link(&self) -> String {
         let tab = format!("{}/records", urls::topic(&self.topic));
         match self.partition.zip(self.offset) {
-            Some((partition, offset)) => format!("{tab}/{partition}/{offset}"),
+            Some((partition, offset)) => urls::with_query(
+                &format!("{tab}/{partition}/{offset}"),
+                self.topic_id.as_deref().map(|it| (TOPIC_ID, it)),
+            ),
             None => tab,
         }
     }

@@ -4,21 +4,20 @@ use std::time::Duration;
 
 use askama::Template;
 use axum::response::Response;
-use ottla_operations::records::{Budget, Direction, Record, Scan, Stop};
+use ottla_operations::records::{Budget, Direction, Record, Resolved, Scan, Stop, Topic};
 
 use super::{
     browse::pager,
     context::Context,
     dead_letter::{Origin, has_copy},
     row,
-    selection::{Resolved, Selection, Start},
+    selection::{Selection, Start},
     text::Shown,
 };
 use crate::{
     error::Result,
     format,
     ui::{Frame, TopicHeader, render},
-    urls,
 };
 
 const MAX_READ_BYTES: u64 = 256 << 20;
@@ -32,6 +31,7 @@ struct Page<'a> {
     frame: Frame,
     header: TopicHeader,
     base: &'a str,
+    topic: &'a Topic,
     selection: &'a Selection,
     rows: Vec<(Record, Option<Origin>)>,
     warnings: Vec<String>,
@@ -40,9 +40,9 @@ struct Page<'a> {
 }
 
 pub(super) async fn page(context: Context) -> Result<Response> {
-    let selection = Selection::parse(&context.visit.query)?;
+    let selection = context.selection(&context.visit.query)?;
     let _slot = context.slots.short().await?;
-    let Resolved { plan, bounds } = selection.resolve_whole(&context).await?;
+    let Resolved { plan, extents, .. } = selection.resolve_whole(&context).await?;
     let budget = Budget::new(selection.limit, MAX_READ_BYTES, MAX_TIME);
     let mut outcome = Scan::new(context.topic.clone(), plan, budget)
         .collect(MAX_KEPT_BYTES)
@@ -50,7 +50,12 @@ pub(super) async fn page(context: Context) -> Result<Response> {
     if (selection.start == Start::Newest) != (selection.direction() == Direction::Backward) {
         outcome.records.reverse();
     }
-    let pager = pager(&context.path("dead-letters"), &selection, &outcome, &bounds);
+    let pager = pager(
+        &context.path("dead-letters"),
+        &selection,
+        &outcome,
+        &extents,
+    );
     let mut warnings = [outcome.problems, outcome.unexamined.sentences()].concat();
     if matches!(outcome.stop, Stop::Bytes | Stop::Time) {
         warnings.push("Reading stopped at a limit. The next page continues.".to_owned());
@@ -63,6 +68,7 @@ pub(super) async fn page(context: Context) -> Result<Response> {
         frame: context.frame("Dead letters"),
         header: context.header(),
         base: &context.base,
+        topic: &context.topic,
         selection: &selection,
         rows: outcome.records.into_iter().map(with_origin).collect(),
         warnings,
@@ -82,8 +88,6 @@ impl Page<'_> {
         let Some(record) = record else {
             return self.selection.link(&path, &choices);
         };
-        let fields = Selection::single(record.partition, record.offset).fields();
-        let fields = fields.iter().map(|(name, value)| (*name, value.as_str()));
-        urls::with_query(&path, fields.chain(choices))
+        Selection::single(self.topic, record.partition, record.offset).exact_link(&path, &choices)
     }
 }

@@ -1,4 +1,4 @@
-//! The page of one record, its downloads, and the choice of a group that should skip it.
+//! The page of one record, and its downloads.
 
 use std::time::Duration;
 
@@ -8,9 +8,8 @@ use axum::{
     http::{StatusCode, header, request::Parts},
     response::{IntoResponse, Response},
 };
-use ottla_client::{TopicPartition, admin::groups::GroupFilter};
 use ottla_operations::{
-    records::{Budget, Filter, Keep, Record, Scan, Stop, Transaction},
+    records::{Budget, Filter, Keep, Record, Resolved, Scan, Stop, Transaction},
     schemas::Part,
 };
 
@@ -20,7 +19,7 @@ use super::{
     dead_letter::Origin,
     export_format::attachment,
     marks, row,
-    selection::{self, Resolved, Selection},
+    selection::{self, Selection},
     text::Shown,
     views::{GENERAL_VIEWS, Note, VIEWS, Views, displayed},
 };
@@ -29,10 +28,9 @@ use crate::{
     error::{Error, Result},
     format,
     ui::{Frame, TopicHeader, render},
-    urls,
 };
 
-const BUDGET: Budget = Budget::new(1, 128 << 20, Duration::from_secs(15));
+pub(super) const BUDGET: Budget = Budget::new(1, 128 << 20, Duration::from_secs(15));
 /// The most headers on the page, and the most bytes of each. An export has all of them.
 const MAX_HEADERS: usize = 200;
 const MAX_HEADER_BYTES: usize = 16 << 10;
@@ -71,8 +69,8 @@ impl<S: Send + Sync> FromRequestParts<S> for Place {
 pub(super) async fn fetch(context: &Context, place: Place) -> Result<Record> {
     let Place { partition, offset } = place;
     let _slot = context.slots.short().await?;
-    let selection = Selection::single(partition, offset);
-    let Resolved { plan, bounds } = selection.resolve(&context.topic, Keep::Whole).await?;
+    let selection = Selection::single(&context.topic, partition, offset);
+    let Resolved { plan, bounds, .. } = selection.resolve(&context.topic, Keep::Whole).await?;
     let scan = Scan::new(context.topic.clone(), plan, BUDGET);
     let mut outcome = scan.collect(usize::MAX).await?;
     if let Some(record) = outcome.records.pop() {
@@ -157,7 +155,15 @@ impl Section {
 pub(super) async fn page(context: Context, place: Place) -> Result<Response> {
     let views = Views::parse(&context.visit.query)?;
     let filter = selection::filter(&context.visit.query)?;
-    let mut detail = fetch(&context, place).await;
+    let mut detail = match selection::is_of_other_topic(
+        &context.visit.query,
+        context.topic.metadata().id,
+    ) {
+        true => Err(Error::not_found(
+            "The record was in a former topic of this name, which has been repartitioned, restored or created again.",
+        )),
+        false => fetch(&context, place).await,
+    };
     if let Ok(record) = &mut detail {
         views.decoder(&context).apply(record).await;
     }
@@ -214,8 +220,7 @@ impl Detail {
                     Shown::header(value.as_deref(), MAX_HEADER_BYTES, header_view, &in_value);
                 (Shown::marked_line(name, &places), value)
             });
-        let fields = Selection::single(record.partition, record.offset).fields();
-        let fields = fields.iter().map(|(name, value)| (*name, value.as_str()));
+        let alone = Selection::single(&context.topic, record.partition, record.offset);
         let follow = commands::follow(&context.visit, context.topic.name(), true);
         let follow =
             commands::decoding(follow, context, views, Some(std::slice::from_ref(&record)));
@@ -227,7 +232,7 @@ impl Detail {
             parts: [Part::Key, Part::Value].map(section),
             headers: headers.collect(),
             origin: Origin::of(content),
-            resend: urls::with_query(&context.path("resend"), fields),
+            resend: alone.exact_link(&context.path("resend"), &[]),
             command: commands::at(follow, record.partition, record.offset, 1),
             record,
         }
@@ -260,59 +265,4 @@ fn download(
         ),
     ];
     Ok((headers, bytes).into_response())
-}
-
-#[derive(Template)]
-#[template(path = "records/skip.html")]
-struct SkipPage<'a> {
-    frame: Frame,
-    header: TopicHeader,
-    base: &'a str,
-    place: Place,
-    /// Id, committed offset and link to the reset, of the groups that have not passed the record.
-    groups: Vec<(String, i64, String)>,
-    /// The errors of groups whose offsets are unknown.
-    failures: Vec<String>,
-}
-
-pub(super) async fn skip(context: Context, place: Place) -> Result<Response> {
-    let admin = context.visit.admin();
-    let listed = admin.list_groups(&GroupFilter::default()).await?;
-    let ids: Vec<_> = listed.into_iter().map(|group| group.id).collect();
-    let wanted = TopicPartition::new(context.topic.name(), place.partition);
-    let (partition, next) = (place.partition.to_string(), (place.offset + 1).to_string());
-    let fields = [
-        ("topic", context.topic.name()),
-        ("partition", &partition),
-        ("offset", &next),
-    ];
-    let (mut groups, mut failures) = (Vec::new(), Vec::new());
-    let all_run = admin.check_group_coordinators().await;
-    failures.extend(all_run.err().map(|it| it.to_string()));
-    for (id, offsets) in admin.group_offsets(&ids).await {
-        match offsets.map_err(Error::from) {
-            Ok(offsets) => {
-                let committed = offsets
-                    .iter()
-                    .find(|it| it.0 == wanted)
-                    .map(|it| it.1.offset);
-                if let Some(committed) = committed.filter(|it| (0..=place.offset).contains(it)) {
-                    let link = urls::with_query(&format!("{}/reset", urls::group(&id)), fields);
-                    groups.push((id, committed, format!("{link}&at={committed}")));
-                }
-            }
-            // Share groups have no committed offsets.
-            Err(error) if error.status == StatusCode::NOT_FOUND => {}
-            Err(error) => failures.push(format!("{id}: {error}")),
-        }
-    }
-    groups.sort_by_key(|(_, committed, _)| place.offset - committed);
-    render(&SkipPage {
-        frame: context.frame("Skip a record"),
-        header: context.header(),
-        base: &context.base,
-        place,
-        groups,
-        failures,
-    })
 }

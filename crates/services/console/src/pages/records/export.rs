@@ -13,12 +13,14 @@ use ottla_operations::{
 };
 
 use super::{
+    commands,
     context::Context,
     export_format::{Format, attachment},
     selection::{self, Selection},
     stream::{self, Sink},
 };
 use crate::{
+    command::CommandLine,
     error::Result,
     format,
     ui::{Frame, TopicHeader, render},
@@ -46,30 +48,26 @@ struct Page<'a> {
     selection: Selection,
     /// The link to the records that were shown.
     back: String,
-    /// The link to this form for the newest records, if it would otherwise start at the beginning by default.
-    newest: Option<String>,
+    command: Option<CommandLine>,
 }
 
 pub(super) async fn form(context: Context) -> Result<Response> {
-    let query = &context.visit.query;
-    let mut selection = Selection::parse(query)?;
-    let back = selection.link(&context.base, &[]);
-    let newest = selection.link(&context.path("export"), &[("from", "newest")]);
-    // A file with the newest records first would reverse the history of each key when it is loaded.
-    let newest = selection.prefer_beginning(query).then_some(newest);
+    let shown = context.selection(&context.visit.query)?;
+    let back = shown.link(&context.base, &[]);
+    let selection = shown.oldest_first()?;
     render(&Page {
         frame: context.frame("Export"),
         header: context.header(),
         base: &context.base,
+        command: commands::search(&context, &selection).filter(|_| !selection.has_cursor()),
         selection,
         back,
-        newest,
     })
 }
 
 pub(super) async fn file(context: Context) -> Result<Response> {
     let query = &context.visit.query;
-    let selection = Selection::parse(query)?;
+    let selection = context.selection(query)?.oldest_first()?;
     let format = match selection::choice(query, "format", &FORMATS)? {
         "csv" => Format::Csv,
         _ => Format::JsonLines,

@@ -27,7 +27,7 @@ pub(in crate::pages) struct LatestIds {
 
 impl LatestIds {
     pub(in crate::pages) async fn read(topic: &Topic) -> Result<Self> {
-        let newest = Selection::parse(&Fields::default())?;
+        let newest = Selection::parse(&Fields::default(), topic.metadata().id)?;
         // A preview may lack the header with the id.
         let plan = newest.resolve(topic, Keep::Whole).await?.plan;
         let scan = Scan::new(topic.clone(), plan, BUDGET);

@@ -6,13 +6,13 @@
 use std::time::Duration;
 
 use axum::Json;
-use ottla_operations::records::{Budget, Direction, Keep, Scan};
+use ottla_operations::records::{Budget, Cursor, Direction, Keep, Scan};
 use serde::Serialize;
 
 use super::{
     context::Context,
     row::Row,
-    selection::{Selection, Start},
+    selection::{Start, TOPIC_ID, is_of_other_topic},
 };
 use crate::error::Result;
 
@@ -25,15 +25,23 @@ pub(super) struct Poll {
     /// Newest first.
     rows: Vec<Row>,
     skipped: i64,
+    /// Whether the topic was created again since the previous poll. The tail then goes on at its start.
+    is_replaced: bool,
     problems: Vec<String>,
     unexamined: Vec<(&'static str, u64)>,
     next: String,
 }
 
 pub(super) async fn next(context: Context) -> Result<Json<Poll>> {
-    let mut selection = Selection::parse(&context.visit.query)?;
-    (selection.start, selection.before) = (Start::Newest, None);
-    let is_first = selection.after.is_none();
+    let query = &context.visit.query;
+    let mut selection = context.selection(&query.clone().without(|name| name == TOPIC_ID))?;
+    selection.start = Start::Newest;
+    selection.search.before = None;
+    let is_replaced = is_of_other_topic(query, context.topic.metadata().id);
+    if is_replaced {
+        selection.search.after = Some(Cursor::default());
+    }
+    let is_first = selection.search.after.is_none();
     let _slot = context.slots.short().await?;
     let mut plan = selection
         .resolve_decoded(&context, Keep::Preview)
@@ -56,6 +64,7 @@ pub(super) async fn next(context: Context) -> Result<Json<Poll>> {
     Ok(Json(Poll {
         rows: outcome.records.iter().map(row).collect(),
         skipped: unread.fold(0, i64::saturating_add),
+        is_replaced,
         problems: outcome.problems,
         unexamined: outcome.unexamined.counts(),
         next: selection.link(&context.path("live/next"), &[("after", &after)]),

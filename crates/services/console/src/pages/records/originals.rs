@@ -1,8 +1,11 @@
 //! Finds the records that the dead letters of share groups stand for.
 //!
 //! Such a letter never has the headers of its record, and may lack its key and value. So the record is read from its
-//! topic, with the visitor's rights. The headers of a letter may be forged, so a record is only ever sent to the topic
-//! from which it was read.
+//! topic, with the visitor's rights. The headers of a letter may be forged, so a record is only read from the topic
+//! to which it is sent, or from one that the visitor has named.
+//!
+//! An offset means nothing in a topic that was created again or repartitioned, so the letter must have the id of the topic that
+//! is read. Apache Kafka's letters have no id, and count unless the topic shows a sign of such a change.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -29,11 +32,31 @@ const READ_BUDGET: Budget = Budget::new(SPAN as usize, 64 << 20, Duration::from_
 const MAX_BYTES: usize = 16 << 20;
 const MAX_TIME: Duration = Duration::from_secs(4);
 
-/// Topic, partition and offset.
-type Place = (String, i32, i64);
+/// The place of a record, in the words of a letter.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Place {
+    topic: String,
+    topic_id: Option<String>,
+    partition: i32,
+    offset: i64,
+}
 
-fn place_of(origin: &Origin) -> Option<Place> {
-    Some((origin.topic.clone(), origin.partition?, origin.offset?))
+impl Place {
+    fn of(origin: &Origin) -> Option<Self> {
+        Some(Self {
+            topic: origin.topic.clone(),
+            topic_id: origin.topic_id.clone(),
+            partition: origin.partition?,
+            offset: origin.offset?,
+        })
+    }
+
+    fn at(&self, offset: i64) -> Self {
+        Self {
+            offset,
+            ..self.clone()
+        }
+    }
 }
 
 /// The result of looking for a record.
@@ -50,12 +73,12 @@ enum Found {
 pub(super) enum Treatment {
     /// The original record is sent.
     Original,
-    /// The record at the letter's offset is sent, although it is newer than the letter.
-    NewerRecord,
     /// The key and value of the letter are sent.
     Copy,
     /// Nothing is sent, since there is neither a record nor a copy.
     Lost,
+    /// Nothing is sent, since there is no copy, and the letter's offset belongs to a former topic.
+    Replaced,
     /// Nothing is sent, since an earlier letter stands for the same record.
     Duplicate,
 }
@@ -65,9 +88,8 @@ impl Treatment {
     pub(super) const fn label(self) -> Option<&'static str> {
         match self {
             Self::Original => Some("Original record"),
-            Self::NewerRecord => Some("Newer record"),
             Self::Copy => Some("Copy, no headers"),
-            Self::Lost | Self::Duplicate => None,
+            Self::Lost | Self::Replaced | Self::Duplicate => None,
         }
     }
 
@@ -75,8 +97,9 @@ impl Treatment {
         let letters = format::plural(count, "letter");
         Some(match self {
             Self::Original => return None,
-            Self::NewerRecord => format!(
-                "For {letters}, the record is newer than the letter. If the topic was created again, it is not the one that failed."
+            Self::Replaced => format!(
+                "Left out: {letters} without a copy, whose topic has been repartitioned, restored or created again. If you can \
+                 undelete the former topic under another name, enter that name as “Former topic”."
             ),
             Self::Copy => format!(
                 "For {letters}, the original record is gone, was replaced, or cannot be read. The copy of key and value is sent, without the record's headers."
@@ -93,6 +116,8 @@ impl Treatment {
 
 /// The original records of one preview or confirmation.
 pub(super) struct Originals {
+    /// A topic that the visitor has named, and that has the records of letters with its id.
+    former: Option<Topic>,
     /// The places that were not read yet.
     wanted: BTreeSet<Place>,
     found: BTreeMap<Place, Found>,
@@ -108,12 +133,13 @@ pub(super) struct Originals {
 
 impl Originals {
     /// `factor` multiplies the limits.
-    pub(super) fn new(letters: &[Record], factor: u8) -> Self {
+    pub(super) fn new(letters: &[Record], former: Option<Topic>, factor: u8) -> Self {
         let origins = letters.iter().filter_map(|it| Origin::of(&it.content));
         Self {
+            former,
             wanted: origins
                 .filter(Origin::is_of_share_group)
-                .filter_map(|it| place_of(&it))
+                .filter_map(|it| Place::of(&it))
                 .collect(),
             found: BTreeMap::new(),
             sent: BTreeSet::new(),
@@ -132,14 +158,23 @@ impl Originals {
         origin: &Origin,
         letter: &mut Record,
     ) -> Result<Option<Treatment>> {
-        let place = place_of(origin);
-        if let Some(place) = place.as_ref().filter(|it| !self.found.contains_key(it)) {
+        let place = Place::of(origin);
+        let source = [Some(topic), self.former.as_ref()]
+            .into_iter()
+            .flatten()
+            .find(|it| origin.is_in(it) == Some(true));
+        let source = source
+            .or_else(|| origin.topic_id.is_none().then_some(topic))
+            .cloned();
+        if let Some(source) = &source
+            && let Some(place) = place.as_ref().filter(|it| !self.found.contains_key(it))
+        {
             if !self.treatments.is_empty()
                 && (self.bytes_left == 0 || Instant::now() >= self.deadline)
             {
                 return Ok(None);
             }
-            self.read(topic, place).await?;
+            self.read(source, place).await?;
         }
         let found = place.as_ref().and_then(|place| self.found.get(place));
         if let Some(Found::Unreadable(reason)) = found {
@@ -150,10 +185,18 @@ impl Originals {
             Some(Found::Record(record)) => Some(&**record),
             _ => None,
         };
-        let mut treatment = treatment(letter, original);
-        let original = original.filter(|_| treatment != Treatment::Copy);
+        let is_replaced = match origin.topic_id {
+            Some(_) => source.is_none(),
+            // A repartition records the partitioner, and keeps the timestamps.
+            None => {
+                topic.metadata().partitioner.is_some()
+                    || original.is_some_and(|it| it.timestamp > letter.timestamp)
+            }
+        };
+        let mut treatment = treatment(letter, original, is_replaced);
+        let original = original.filter(|_| treatment == Treatment::Original);
         let content = original.map_or(&letter.content, |it| &it.content);
-        if treatment != Treatment::Lost
+        if treatment.label().is_some()
             && let Some(place) = place
             && !self
                 .sent
@@ -172,19 +215,12 @@ impl Originals {
 
     /// Reads the record at `place`, and the wanted ones shortly after it.
     async fn read(&mut self, topic: &Topic, place: &Place) -> Result<()> {
-        let &(ref name, partition, first) = place;
-        let limit = (
-            name.clone(),
-            partition,
-            first.saturating_add((SPAN - 1).into()),
-        );
-        let last = self
-            .wanted
-            .range(place..=&limit)
-            .next_back()
-            .map_or(first, |it| it.2);
+        let first = place.offset;
+        let limit = place.at(first.saturating_add((SPAN - 1).into()));
+        let last = self.wanted.range(place..=&limit).next_back();
+        let last = last.map_or(first, |it| it.offset);
         let scan = async {
-            let resolved = Selection::between(partition, first, last)
+            let resolved = Selection::between(topic, place.partition, first, last)
                 .resolve(topic, Keep::Whole)
                 .await?;
             let scan = Scan::new(topic.clone(), resolved.plan, READ_BUDGET);
@@ -208,9 +244,9 @@ impl Originals {
             Err(error) => (Vec::new(), Found::Unreadable(error.message), last),
         };
         let mut records: BTreeMap<_, _> = records.into_iter().map(|it| (it.offset, it)).collect();
-        let covered = place.clone()..=(name.clone(), partition, end.max(first));
+        let covered = place.clone()..=place.at(end.max(first));
         for place in self.wanted.extract_if(covered, |_| true) {
-            let record = records.remove(&place.2);
+            let record = records.remove(&place.offset);
             let weight = record.as_ref().map_or(0, |it| it.content.weight());
             self.bytes_left = self.bytes_left.saturating_sub(weight);
             self.found.insert(
@@ -238,15 +274,15 @@ impl Originals {
     }
 }
 
-/// The treatment of a letter whose offset holds `original`.
-fn treatment(letter: &Record, original: Option<&Record>) -> Treatment {
+/// The treatment of a letter whose offset holds `original`, in a topic that `is_replaced` or is the letter's own.
+fn treatment(letter: &Record, original: Option<&Record>, is_replaced: bool) -> Treatment {
     let own = &letter.content;
     match (original, has_copy(own)) {
         (Some(it), true) if (&it.content.key, &it.content.value) == (&own.key, &own.value) => {
             Treatment::Original
         }
         (_, true) => Treatment::Copy,
-        (Some(it), false) if it.timestamp > letter.timestamp => Treatment::NewerRecord,
+        (_, false) if is_replaced => Treatment::Replaced,
         (Some(_), false) => Treatment::Original,
         (None, false) => Treatment::Lost,
     }
@@ -264,17 +300,15 @@ mod tests {
         let record =
             |value: Option<&str>| sample(Content::new(None, value.map(Vec::from), Vec::new()));
         let (bare, copy, other) = (record(None), record(Some("a")), record(Some("b")));
-        let mut newer = copy.clone();
-        newer.timestamp += 1;
-        for (letter, original, expected) in [
-            (&bare, Some(&copy), Treatment::Original),
-            (&bare, Some(&newer), Treatment::NewerRecord),
-            (&bare, None, Treatment::Lost),
-            (&copy, Some(&newer), Treatment::Original),
-            (&copy, Some(&other), Treatment::Copy),
-            (&copy, None, Treatment::Copy),
+        for (letter, original, is_replaced, expected) in [
+            (&bare, Some(&copy), false, Treatment::Original),
+            (&bare, Some(&copy), true, Treatment::Replaced),
+            (&bare, None, false, Treatment::Lost),
+            (&copy, Some(&copy), true, Treatment::Original),
+            (&copy, Some(&other), false, Treatment::Copy),
+            (&copy, None, true, Treatment::Copy),
         ] {
-            assert_eq!(treatment(letter, original), expected);
+            assert_eq!(treatment(letter, original, is_replaced), expected);
         }
     }
 }

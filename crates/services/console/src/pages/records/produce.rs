@@ -1,10 +1,7 @@
 //! The form that writes one record: a new one, or a changed copy.
 
 use askama::Template;
-use axum::{
-    http::StatusCode,
-    response::{IntoResponse, Response},
-};
+use axum::response::Response;
 use ottla_operations::{records::Content, schemas::Part};
 
 use super::{
@@ -45,12 +42,14 @@ struct Page<'a> {
     header: TopicHeader,
     base: &'a str,
     draft: Draft,
-    error: Option<Error>,
 }
 
 /// With `partition` and `offset` in the URL, the form starts as a copy of that record.
 pub(super) async fn form(context: Context) -> Result<Response> {
     context.visit.check_writable()?;
+    if let Some(refusal) = &context.visit.refusal {
+        return show(&context, Draft::posted(&refusal.fields));
+    }
     let query = &context.visit.query;
     let mut draft = Draft::default();
     if query.has("offset") {
@@ -72,42 +71,32 @@ pub(super) async fn form(context: Context) -> Result<Response> {
         }
     }
     draft.topic = context.topic.name().to_owned();
-    show(&context, draft, None)
+    show(&context, draft)
 }
 
-pub(super) async fn submit(context: Context, form: Fields) -> Result<Response> {
-    match produce(&context, &form).await {
-        Err(error) if error.status != StatusCode::UNAUTHORIZED => {
-            show(&context, Draft::posted(&form), Some(error))
-        }
-        result => result,
-    }
-}
-
-fn show(context: &Context, draft: Draft, error: Option<Error>) -> Result<Response> {
-    let status = error.as_ref().map_or(StatusCode::OK, |it| it.status);
-    let page = render(&Page {
+fn show(context: &Context, draft: Draft) -> Result<Response> {
+    render(&Page {
         frame: context.frame("Produce"),
         header: context.header(),
         base: &context.base,
         draft,
-        error,
-    })?;
-    Ok((status, page).into_response())
+    })
 }
 
-async fn produce(context: &Context, form: &Fields) -> Result<Response> {
+pub(super) async fn submit(context: Context, form: Fields) -> Result<Response> {
     let visit = &context.visit;
     let name = form.get("topic").unwrap_or_else(|| context.topic.name());
-    let topic = context::open(visit, name).await?;
-    let content = Draft::posted(form).content(visit, name).await?;
-    let chosen: Option<i32> = form.optional("partition")?;
+    let topic = context::open(visit, name)
+        .await
+        .map_err(|it| it.at("topic"))?;
+    let content = Draft::posted(&form).content(visit, name).await?;
+    let chosen: Option<i32> = form.number("partition", 0)?;
     let count = topic.partition_count();
     if chosen.is_some_and(|it| !usize::try_from(it).is_ok_and(|it| it < count)) {
         let partitions = format::plural(count, "partition");
-        return Err(Error::invalid(format!(
-            "{name} has {partitions}, numbered from 0."
-        )));
+        return Err(
+            Error::invalid(format!("{name} has {partitions}, numbered from 0.")).at("partition"),
+        );
     }
     let mut change = Change::new(Section::Topics, "Produce record", &context.base);
     if let Some(command) = commands::produce(visit, &topic, chosen, &content) {
@@ -169,16 +158,22 @@ impl Draft {
     async fn content(&self, visit: &Visit, topic: &str) -> Result<Content> {
         let mut content = Content::default();
         let headers = &mut content.headers;
-        *headers = input::parse_headers(&self.headers).map_err(Error::invalid)?;
+        *headers =
+            input::parse_headers(&self.headers).map_err(|it| Error::invalid(it).at("headers"))?;
         for (part, input, bytes) in [
             (Part::Key, &self.key, &mut content.key),
             (Part::Value, &self.value, &mut content.value),
         ] {
             if input.encoding != "schema" || part == Part::Key && input.text.is_empty() {
-                *bytes = input.without_schema(part)?;
+                *bytes = input
+                    .without_schema(part)
+                    .map_err(|it| it.at(part.name()))?;
                 continue;
             }
-            let encoded = input.with_schema(visit, topic, part).await?;
+            let encoded = input
+                .with_schema(visit, topic, part)
+                .await
+                .map_err(|it| it.at(part.name()))?;
             // Deserializers would prefer a leftover header to the prefix.
             headers.retain(|(name, _)| name != part.header().as_bytes());
             headers.extend(encoded.header.map(|id| (part.header().into(), Some(id))));

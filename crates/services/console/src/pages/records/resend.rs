@@ -1,7 +1,7 @@
 //! Sends copies of the selected records to a topic, or back to the topics that their dead letter
 //! headers name.
 //!
-//! The preview pins the range of offsets and the number of records in it. The confirmation reads
+//! The preview pins the range of offsets. The confirmation reads
 //! that range again, so records that arrive in between are never sent, not even the copies.
 
 use std::{
@@ -11,16 +11,10 @@ use std::{
 };
 
 use askama::Template;
-use axum::{
-    http::StatusCode,
-    response::{IntoResponse, Response},
-};
+use axum::{http::StatusCode, response::Response};
 use ottla_client::TopicMetadata;
 use ottla_operations::records::{Budget, Cursor, Outcome, Record, Scan, Stop, Topic, Transaction};
-use ottla_types::{
-    Saturate,
-    text::{Escaped, Quoted},
-};
+use ottla_types::Saturate;
 use tokio::time::Instant;
 
 use super::{
@@ -28,17 +22,16 @@ use super::{
     context::{self, Context},
     dead_letter::{self, Origin},
     originals::{Originals, Treatment},
-    selection::{self, Selection, Start},
+    selection::{self, Selection},
     text::Shown,
     write,
 };
 use crate::{
-    change::{Change, Done},
+    change::{self, Change, Done},
     error::{Error, Result},
     form::Fields,
     format,
     ui::{Frame, Section, TopicHeader, render},
-    urls,
 };
 
 const TARGETS: [(&str, &str); 2] = [("topic", "A topic"), ("origin", "Their original topics")];
@@ -60,9 +53,6 @@ struct Page<'a> {
     base: &'a str,
     selection: &'a Selection,
     topic: &'a str,
-    is_to_origin: bool,
-    strips: bool,
-    error: Option<Error>,
 }
 
 /// A record with its destination.
@@ -87,60 +77,107 @@ struct Shipment {
     originals: Originals,
 }
 
-fn parse(fields: &Fields) -> Result<Selection> {
-    let mut selection = Selection::parse(fields)?;
-    if selection.start == Start::Newest {
-        selection.start = Start::Beginning;
+/// The offsets that one confirmation covers.
+struct Step {
+    start: Cursor,
+    end: Cursor,
+    /// Whether the selection goes on after `end`.
+    has_more: bool,
+}
+
+impl Step {
+    /// The step of the preview, if `form` confirms one.
+    fn pinned(form: &Fields) -> Result<Option<Self>> {
+        let Some((start, end)) = change::pinned(form, "start").zip(change::pinned(form, "end"))
+        else {
+            return Ok(None);
+        };
+        Ok(Some(Self {
+            start: start.parse().map_err(Error::invalid)?,
+            end: end.parse().map_err(Error::invalid)?,
+            has_more: change::pinned(form, "has_more") == Some("true"),
+        }))
     }
-    if selection.before.is_some() && selection.after.is_none() {
-        return Err(Error::invalid("The field before needs the field after."));
-    }
-    Ok(selection)
 }
 
 pub(super) async fn form(context: Context) -> Result<Response> {
     context.visit.check_writable()?;
-    let query = &context.visit.query;
-    show(&context, query, &parse(query)?, None)
-}
-
-fn show(
-    context: &Context,
-    fields: &Fields,
-    selection: &Selection,
-    error: Option<Error>,
-) -> Result<Response> {
-    let status = error.as_ref().map_or(StatusCode::OK, |it| it.status);
-    let page = render(&Page {
+    let selection = context.selection(&context.visit.query)?.oldest_first()?;
+    render(&Page {
         frame: context.frame("Send again"),
         header: context.header(),
         base: &context.base,
-        selection,
-        topic: fields.get("topic").unwrap_or_else(|| context.topic.name()),
-        is_to_origin: fields.text("to") == "origin",
-        strips: fields.has("strip"),
-        error,
-    })?;
-    Ok((status, page).into_response())
+        selection: &selection,
+        topic: context
+            .visit
+            .typed()
+            .get("topic")
+            .unwrap_or_else(|| context.topic.name()),
+    })
 }
 
 pub(super) async fn submit(context: Context, form: Fields) -> Result<Response> {
-    let mut selection = parse(&form)?;
+    let selection = context.selection(&form)?.oldest_first()?;
     let _slot = context.slots.long().await?;
-    let result = match form.has("confirmed") {
-        true => confirm(&context, &form, &mut selection).await,
-        false => preview(&context, &form, &selection).await,
-    };
-    match result {
-        Err(error) if error.status != StatusCode::UNAUTHORIZED => {
-            show(&context, &form, &selection, Some(error))
-        }
-        result => result,
+    let pinned = Step::pinned(&form)?;
+    let factor = if pinned.is_some() { 3 } else { 1 };
+    let mut outcome = read(&context, &selection, pinned.as_ref(), factor).await?;
+    let places = Vec::from_iter(outcome.records.iter().map(|it| (it.partition, it.offset)));
+    let shipment = Shipment::new(&context, &form, outcome.records, factor).await?;
+    let has_more = outcome.stop != Stop::End || shipment.covered < places.len();
+    for (partition, offset) in places.into_iter().skip(shipment.covered).rev() {
+        outcome.end.set(partition, offset);
     }
+    let step = pinned.unwrap_or(Step {
+        start: outcome.start,
+        end: outcome.end,
+        has_more,
+    });
+    if shipment.letters.is_empty() && !step.has_more {
+        return Err(shipment.emptiness(outcome.problems));
+    }
+    let mut change = shipment
+        .describe(&context, &form, &selection)
+        .pin("start", &step.start)
+        .pin("end", &step.end)
+        .pin("has_more", step.has_more);
+    for problem in outcome.problems {
+        change = change.remark(format!("Some records are left out. {problem}"));
+    }
+    if step.has_more {
+        change = change.warning(
+            "The selection is too large for one step. After this part, the console offers the next.",
+        );
+    }
+    let action = async {
+        let mut position = step.start;
+        let rest = |position| {
+            let mut rest = selection.clone();
+            rest.search.after = Some(position);
+            form_link(&context, &form, &rest)
+        };
+        if let Err(mut error) = shipment.send(&mut position).await {
+            error.rest = Some(rest(position).into());
+            return Err(error);
+        }
+        Ok(shipment.receipt(&context, step.has_more.then(|| rest(step.end))))
+    };
+    change.run(&context.visit, &form, action).await
 }
 
-async fn read(context: &Context, selection: &Selection, factor: u8) -> Result<Outcome> {
-    let plan = selection.resolve_whole(context).await?.plan;
+/// Reads the `step`, or else as much as one step may have. `factor` multiplies the limits.
+async fn read(
+    context: &Context,
+    selection: &Selection,
+    step: Option<&Step>,
+    factor: u8,
+) -> Result<Outcome> {
+    let mut selection = selection.clone();
+    if let Some(step) = step {
+        selection.search.after = Some(step.start.clone());
+        selection.search.before = Some(step.end.clone());
+    }
+    let plan = selection.resolve_whole(context).await?.into_complete_plan();
     let bytes = BUDGET.bytes * u64::from(factor);
     let budget = Budget::new(BUDGET.records, bytes, BUDGET.time * factor.into());
     let scan = Scan::new(context.topic.clone(), plan, budget);
@@ -149,125 +186,28 @@ async fn read(context: &Context, selection: &Selection, factor: u8) -> Result<Ou
     Ok(outcome)
 }
 
-async fn preview(context: &Context, form: &Fields, selection: &Selection) -> Result<Response> {
-    let outcome = read(context, selection, 1).await?;
-    let places: Vec<_> = outcome
-        .records
-        .iter()
-        .map(|it| (it.partition, it.offset))
-        .collect();
-    let shipment = Shipment::new(context, form, outcome.records, 1).await?;
-    let has_more = outcome.stop != Stop::End || shipment.covered < places.len();
-    let mut end = outcome.end;
-    for (partition, offset) in places.into_iter().skip(shipment.covered).rev() {
-        end.set(partition, offset);
-    }
-    if shipment.letters.is_empty() && !has_more {
-        let reason = match shipment.strays {
-            _ if !shipment.originals.treatments.is_empty() => "Nothing can be sent.",
-            0 => "No record is selected.",
-            _ => "No selected record has a header that names its original topic. Choose a topic.",
-        };
-        return Err(Error::invalid(
-            [
-                vec![reason.to_owned()],
-                shipment.originals.warnings(),
-                outcome.problems,
-            ]
-            .concat()
-            .join(" "),
-        ));
-    }
-    let mut change = shipment.describe(context, form, selection);
-    for problem in outcome.problems {
-        change = change.warning(format!("Some records are left out. {problem}"));
-    }
-    if has_more {
-        change = change.pin("has_more", "yes").warning(
-            "The selection is too large for one step. After this part, the console offers the next.",
-        );
-    }
-    let change = change
-        .pin("from_offsets", outcome.start)
-        .pin("to_offsets", end)
-        .pin("originals", shipment.fingerprint());
-    // Without the field `confirmed`, the action does not run.
-    change
-        .pin("count", shipment.covered)
-        .run(&context.visit, form, std::future::pending())
-        .await
-}
-
-/// Sends the previewed records. If it fails, `selection` has moved past those that were sent.
-async fn confirm(context: &Context, form: &Fields, selection: &mut Selection) -> Result<Response> {
-    let pinned = |name| {
-        selection::cursor(form, name)?.ok_or_else(|| Error::invalid("Preview the records first."))
-    };
-    let (start, end) = (pinned("from_offsets")?, pinned("to_offsets")?);
-    let mut previewed = selection.clone();
-    (previewed.after, previewed.before) = (Some(start.clone()), Some(end.clone()));
-    let outcome = read(context, &previewed, 3).await?;
-    let count = outcome.records.len();
-    let shipment = Shipment::new(context, form, outcome.records, 3).await?;
-    if count != form.required::<usize>("count")?
-        || shipment.covered != count
-        || shipment.fingerprint() != form.text("originals")
-    {
-        let message =
-            "The records differ from the preview, so nothing was sent. Preview them again.";
-        return Err(Error::new(StatusCode::CONFLICT, message));
-    }
-    let change = shipment.describe(context, form, selection);
-    let action = async {
-        let mut position = start;
-        if let Err(error) = shipment.send(context, &mut position).await {
-            selection.after = Some(position);
-            return Err(error);
-        }
-        let names = format::list(shipment.topics.keys());
-        let count = format::plural(shipment.letters.len(), "record");
-        let message = match names.is_empty() {
-            true => "This part had no record to send.".to_owned(),
-            false => format!("Sent {count} from {} to {names}.", context.topic.name()),
-        };
-        if form.has("has_more") {
-            selection.after = Some(end);
-            return Ok(Done::new(
-                message + " More remain.",
-                form_link(context, form, selection),
-            ));
-        }
-        let first = shipment.topics.keys().next();
-        Ok(Done::new(
-            message,
-            first.map_or_else(|| context.base.clone(), |it| context::tab(it)),
-        ))
-    };
-    change.apply(&context.visit, action).await
-}
-
 /// The link to the form, with the choices in `form`.
 fn form_link(context: &Context, form: &Fields, selection: &Selection) -> String {
-    let fields = selection.fields();
-    let fields = fields.iter().map(|(name, value)| (*name, value.as_str()));
-    let choices = ["to", "topic", "strip"].map(|name| (name, form.text(name)));
-    urls::with_query(&context.path("resend"), fields.chain(choices))
+    let choices = ["to", "topic", "strip", "former"].map(|name| (name, form.text(name)));
+    selection.exact_link(&context.path("resend"), &choices)
 }
 
-/// The partition for a copy of `record`: the one that it came from if that is in the same topic, or
-/// else the one for its key. Records without a key stay together, and so in order.
+/// The partition for a copy of `record`. That is the one for its key if the topic says which partitioner it has. Otherwise the
+/// record's `home` in that topic comes first, since its producer may have any partitioner. Records without a key stay together,
+/// and so in order.
 fn destination(record: &Record, home: Option<i32>, topic: &TopicMetadata) -> i32 {
     let count = topic.partitions.len();
-    let exists = |partition: &i32| Saturate::<usize>::saturate(*partition) < count;
-    home.filter(exists).unwrap_or_else(|| {
-        let source: usize = record.partition.saturate();
-        let by_key = record
-            .content
-            .key
-            .as_deref()
-            .and_then(|key| topic.partition_for_key(key));
-        by_key.unwrap_or_else(|| source % count.max(1)).saturate()
-    })
+    let home = home
+        .map(Saturate::<usize>::saturate)
+        .filter(|it| *it < count);
+    let key = record.content.key.as_deref();
+    let by_key = key.and_then(|key| topic.partition_for_key(key));
+    let chosen = match topic.partitioner {
+        Some(_) => by_key.or(home),
+        None => home.or(by_key),
+    };
+    let source: usize = record.partition.saturate();
+    chosen.unwrap_or_else(|| source % count.max(1)).saturate()
 }
 
 impl Shipment {
@@ -279,12 +219,20 @@ impl Shipment {
         factor: u8,
     ) -> Result<Self> {
         let is_to_origin = selection::choice(form, "to", &TARGETS)? == "origin";
+        let mut former = None;
+        if let Some(name) = form.get("former") {
+            former = Some(
+                context::open(&context.visit, name)
+                    .await
+                    .map_err(|it| it.at("former"))?,
+            );
+        }
         let mut shipment = Self {
             letters: Vec::new(),
             topics: BTreeMap::new(),
             strays: 0,
             covered: records.len(),
-            originals: Originals::new(&records, factor),
+            originals: Originals::new(&records, former, factor),
         };
         for (index, mut record) in records.into_iter().enumerate() {
             let origin = Origin::of(&record.content);
@@ -304,11 +252,16 @@ impl Shipment {
                         "The records name more than {MAX_TOPICS} topics. Select fewer with a search."
                     )));
                 }
-                Entry::Vacant(place) => place.insert(context::open(&context.visit, name).await?),
+                Entry::Vacant(place) => match context::open(&context.visit, name).await {
+                    Err(error) if !is_to_origin => return Err(error.at("topic")),
+                    topic => place.insert(topic?),
+                },
             };
             let home = match &origin {
                 _ if name == context.topic.name() => Some(record.partition),
-                Some(origin) if origin.topic == name => origin.partition,
+                Some(origin) if origin.topic == name && origin.is_in(topic) != Some(false) => {
+                    origin.partition
+                }
                 _ => None,
             };
             if form.has("strip") {
@@ -348,18 +301,46 @@ impl Shipment {
         Ok(shipment)
     }
 
-    /// A digest of what is sent for the letters of share groups; empty if there are none. Their original records may
-    /// change after the preview.
-    fn fingerprint(&self) -> String {
-        if self.originals.treatments.is_empty() {
-            return String::new();
-        }
+    /// A digest of all that is sent, of which the preview shows only excerpts.
+    fn fingerprint(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
-        self.originals.treatments.hash(&mut hasher);
+        self.covered.hash(&mut hasher);
         for content in self.letters.iter().map(|it| &it.record.content) {
             (&content.key, &content.value, &content.headers).hash(&mut hasher);
         }
-        hasher.finish().to_string()
+        hasher.finish()
+    }
+
+    /// The error for a selection of which nothing can be sent.
+    fn emptiness(&self, problems: Vec<String>) -> Error {
+        let reason = match self.strays {
+            _ if !self.originals.treatments.is_empty() => "Nothing can be sent.",
+            0 => "No record is selected.",
+            _ => "No selected record has a header that names its original topic. Choose a topic.",
+        };
+        let sentences = [vec![reason.to_owned()], self.originals.warnings(), problems];
+        Error::invalid(sentences.concat().join(" "))
+    }
+
+    /// `rest` is the link to the form for the records that remain.
+    fn receipt(&self, context: &Context, rest: Option<String>) -> Done {
+        let count = format::plural(self.letters.len(), "record");
+        let first = self.topics.keys().next();
+        let message = match first {
+            None => "This part had no record to send.".to_owned(),
+            Some(_) => format!(
+                "Sent {count} from {} to {}.",
+                context.topic.name(),
+                format::list(self.topics.keys())
+            ),
+        };
+        match rest {
+            Some(rest) => Done::new(message + " More remain.", rest),
+            None => Done::new(
+                message,
+                first.map_or_else(|| context.base.clone(), |it| context::tab(it)),
+            ),
+        }
     }
 
     /// Adds the consequences for the letters of share groups to a preview.
@@ -436,8 +417,12 @@ impl Shipment {
             .fact("Keys and values", content)
             .fact("Headers", headers)
             .table(&columns[..4 + usize::from(restores)], rows)
-            .private_columns(&["Key", "Value"])
+            .private(&["Key", "Value"])
+            .depends_on("the records have changed", self.fingerprint())
             .warning("Consumers will receive these records, and that cannot be undone. The originals stay where they are.");
+        for topic in self.topics.values().chain([&context.topic]) {
+            change = change.of_topic(topic.metadata().id);
+        }
         change = self.warn_of_share_groups(change);
         if self.strays > 0 {
             let strays = format::plural(self.strays, "record");
@@ -471,7 +456,7 @@ impl Shipment {
     }
 
     /// Sends the records in order, moves `position` past each, and stops at the first failure.
-    async fn send(&self, context: &Context, position: &mut Cursor) -> Result<()> {
+    async fn send(&self, position: &mut Cursor) -> Result<()> {
         let deadline = Instant::now() + MAX_SENDING_TIME;
         let mut sent = 0;
         while let Some(first) = self.letters.get(sent) {
@@ -498,7 +483,6 @@ impl Shipment {
                     first.record.offset,
                     first.topic,
                 );
-                tracing::warn!(user = %context.visit.session.logged_user(), path = %Escaped(&context.visit.path), result = %Quoted(&message), "Console: Send records");
                 return Err(Error::new(error.status, message));
             }
             for Letter { record, .. } in batch {

@@ -36,7 +36,7 @@ pub(super) struct Row {
 
 impl Row {
     pub(super) fn new(topic: &str, record: &Record, selection: &Selection) -> Self {
-        let (content, views, filter) = (&record.content, selection.views, &selection.filter);
+        let (content, views, filter) = (&record.content, selection.views, &selection.search.filter);
         let line = |bytes: &[u8]| Shown::marked_line(bytes, &filter.marks_in_header(bytes));
         let headers = content.headers.iter().map(|(name, value)| match value {
             Some(value) => line(&[name.as_slice(), value].join(&b'=')),
@@ -105,8 +105,8 @@ mod tests {
         let mut record = sample(Content::new(None, Some(value.into()), Vec::new()));
         record.marks.places = filter.marks_in_value(value.as_bytes());
         let fields = Fields::decode(format!("view={view}").as_bytes());
-        let mut selection = Selection::parse(&fields).unwrap();
-        selection.filter = filter;
+        let mut selection = Selection::parse(&fields, ottla_client::Uuid::ZERO).unwrap();
+        selection.search.filter = filter;
         Row::new("", &record, &selection)
     }
 

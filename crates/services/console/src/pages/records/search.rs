@@ -25,7 +25,7 @@ const MAX_BYTES: u64 = 1 << 30;
 const MAX_TIME: Duration = Duration::from_secs(30);
 
 pub(super) async fn events(context: Context) -> Result<Response> {
-    let selection = Selection::parse(&context.visit.query)?;
+    let selection = context.selection(&context.visit.query)?;
     let slot = context.slots.long().await?;
     let plan = selection.plan_all(&context, Keep::Preview).await?;
     let budget = Budget::new(selection.limit, MAX_BYTES, MAX_TIME);

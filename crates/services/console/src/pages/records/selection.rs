@@ -1,11 +1,10 @@
-//! The query string that selects records, and the scan that it stands for.
+//! The query string that selects records. It stands for a [`Search`], as the options of `ottla search` do.
 
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use std::ops::RangeInclusive;
 
-use ottla_client::{Isolation, admin::OffsetQuery};
+use ottla_client::Uuid;
 use ottla_operations::records::{
-    Bounds, Cursor, Direction, Filter, Keep, MAX_PARTITIONS, Plan, Problems, Range, SearchKind,
-    TIME_HINT, Topic, parse_time,
+    Cursor, Direction, Filter, Keep, MAX_PARTITIONS, Plan, Resolved, Search, SearchKind, Topic,
 };
 use ottla_types::Saturate;
 
@@ -15,9 +14,12 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    form::Fields,
+    form::{Fields, missing},
     format, urls,
 };
+
+/// The field with the id of the topic to which the offsets in a link belong.
+pub(super) const TOPIC_ID: &str = "topic_id";
 
 /// The places at which a list starts: the value in links, and the label.
 pub(super) const STARTS: [(&str, &str); 4] = [
@@ -53,144 +55,122 @@ pub(super) fn choice(
     let values = || choices.iter().map(|(value, _)| *value);
     let chosen = values().find(|value| fields.get(name).is_none_or(|given| given == *value));
     let known = || format::list(values());
-    chosen.ok_or_else(|| Error::invalid(format!("The field {name} must be one of: {}.", known())))
+    chosen.ok_or_else(|| {
+        Error::invalid(format!("The field {name} must be one of: {}.", known())).at(name)
+    })
 }
 
 /// The value of a field that holds a number from 1 to `max`.
 pub(super) fn count(fields: &Fields, name: &str, default: usize, max: usize) -> Result<usize> {
-    let count = Some(fields.optional(name)?.unwrap_or(default));
+    let count = Some(fields.number(name, 1)?.unwrap_or(default));
     let count = count.filter(|count| (1..=max).contains(count));
-    count.ok_or_else(|| Error::invalid(format!("The field {name} must be from 1 to {max}.")))
+    count.ok_or_else(|| {
+        Error::invalid(format!("The field {name} must be from 1 to {max}.")).at(name)
+    })
 }
 
-pub(super) fn cursor(fields: &Fields, name: &str) -> Result<Option<Cursor>> {
-    fields
-        .get(name)
-        .map(str::parse)
-        .transpose()
-        .map_err(Error::invalid)
+/// Whether the offsets in `fields` belong to another topic than the one with `id`.
+pub(super) fn is_of_other_topic(fields: &Fields, id: Uuid) -> bool {
+    fields.get(TOPIC_ID).is_some_and(|it| it != id.to_string())
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Start {
     Newest,
+    /// The first record, or the first from the start time on.
     Beginning,
-    Time(i64),
+    /// Unlike a start time, this only says where the first page begins.
     Offset(i64),
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Selection {
+    topic_id: Uuid,
     /// `None` selects all partitions, or the first [`MAX_PARTITIONS`].
     partitions: Option<RangeInclusive<i32>>,
     pub(super) start: Start,
-    pub(super) shows_aborted: bool,
-    pub(super) filter: Filter,
+    /// The conditions and the cursors. Its direction and first offset are set from `start` when it is resolved.
+    pub(super) search: Search,
     pub(super) views: Views,
     pub(super) limit: usize,
-    /// Only records from these offsets on. It takes the place of `start`.
-    pub(super) after: Option<Cursor>,
-    /// Only records below these offsets.
-    pub(super) before: Option<Cursor>,
     /// The fields that links keep: those that differ from their defaults, except the cursors.
     kept: Vec<(&'static str, String)>,
-}
-
-/// A selection, applied to the current state of a topic.
-#[derive(Debug)]
-pub(super) struct Resolved {
-    pub(super) plan: Plan,
-    /// The bounds of the selected partitions that can be read.
-    pub(super) bounds: BTreeMap<i32, Bounds>,
 }
 
 /// The search in the fields `q` and `kind`.
 pub(super) fn filter(fields: &Fields) -> Result<Filter> {
     let kind = SearchKind::named(choice(fields, "kind", &KINDS)?).unwrap_or(SearchKind::Text);
-    Filter::new(kind, fields.text("q")).map_err(|error| Error::invalid(error.to_string()))
+    Filter::new(kind, fields.text("q")).map_err(|error| Error::invalid(error.to_string()).at("q"))
+}
+
+/// The value of the field `from`. Without it, a time or an offset in `fields` is the start.
+pub(super) fn start_of(fields: &Fields) -> Result<&'static str> {
+    let implied = ["time", "offset"].into_iter().find(|it| fields.has(it));
+    match implied.filter(|_| !fields.has("from")) {
+        Some(implied) => Ok(implied),
+        None => choice(fields, "from", &STARTS),
+    }
 }
 
 impl Selection {
-    pub(super) fn parse(fields: &Fields) -> Result<Self> {
-        let from = choice(fields, "from", &STARTS)?;
+    /// Reads a selection of the topic that has `topic_id`.
+    pub(super) fn parse(fields: &Fields, topic_id: Uuid) -> Result<Self> {
+        if is_of_other_topic(fields, topic_id) {
+            return Err(Error::outdated(
+                "The topic was deleted and created again, or repartitioned, so the offsets in this link no longer apply.",
+            ));
+        }
+        let from = start_of(fields)?;
+        let mut search = Search::new(Direction::Forward);
         let start = match from {
-            "beginning" => Start::Beginning,
-            "time" => Start::Time(
-                parse_time(fields.text("time"), format::now_ms())
-                    .ok_or_else(|| Error::invalid(TIME_HINT))?,
-            ),
-            "offset" => {
-                let offset = fields.text("offset").trim().parse().ok();
-                let offset = offset.filter(|offset| *offset >= 0);
-                Start::Offset(
-                    offset
-                        .ok_or_else(|| Error::invalid("Enter an offset: a whole number from 0."))?,
-                )
-            }
-            _ => Start::Newest,
+            "newest" => Start::Newest,
+            "offset" => Start::Offset(fields.required_number("offset", 0)?),
+            _ => Start::Beginning,
         };
-        let limit = count(fields, "limit", DEFAULT_LIMIT, MAX_LIMIT)?;
-        let kept = [
-            ("partition", ""),
-            ("from", STARTS[0].0),
-            (
-                "time",
-                if from == "time" {
-                    ""
-                } else {
-                    fields.text("time")
-                },
-            ),
-            (
-                "offset",
-                if from == "offset" {
-                    ""
-                } else {
-                    fields.text("offset")
-                },
-            ),
-            ("isolation", ISOLATIONS[0].0),
-            ("q", ""),
-            ("kind", KINDS[0].0),
-            ("view", VIEWS[0].0),
-            ("keys", ""),
-            ("limit", &DEFAULT_LIMIT.to_string()),
-        ];
-        let kept = kept
-            .iter()
-            .filter(|(name, default)| !["", default].contains(&fields.text(name)));
+        if from == "time" {
+            search.since = Some(fields.time("time")?.ok_or_else(|| missing("time"))?);
+        }
+        search.until = fields.time("until")?;
+        if search.times().is_empty() {
+            return Err(
+                Error::invalid("The end time must be later than the start time.").at("until"),
+            );
+        }
+        search.shows_aborted = choice(fields, "isolation", &ISOLATIONS)? == "all";
+        search.filter = filter(fields)?;
+        let cursor = |name| fields.read(name, |text| text.parse().map_err(Error::invalid));
+        search.after = cursor("after")?;
+        search.before = cursor("before")?;
         Ok(Self {
+            topic_id,
             partitions: parse_partitions(fields.text("partition"))?,
             start,
-            shows_aborted: choice(fields, "isolation", &ISOLATIONS)? == "all",
-            filter: filter(fields)?,
             views: Views::parse(fields)?,
-            limit,
-            after: cursor(fields, "after")?,
-            before: cursor(fields, "before")?,
-            kept: kept
-                .map(|(name, _)| (*name, fields.text(name).to_owned()))
-                .collect(),
+            limit: count(fields, "limit", DEFAULT_LIMIT, MAX_LIMIT)?,
+            kept: kept(fields, from, &search),
+            search,
         })
     }
 
     /// The one record at `offset`, whatever became of its transaction.
-    pub(super) fn single(partition: i32, offset: i64) -> Self {
-        Self::between(partition, offset, offset)
+    pub(super) fn single(topic: &Topic, partition: i32, offset: i64) -> Self {
+        Self::between(topic, partition, offset, offset)
     }
 
     /// The records from `first` to `last`, whatever became of their transactions.
-    pub(super) fn between(partition: i32, first: i64, last: i64) -> Self {
+    pub(super) fn between(topic: &Topic, partition: i32, first: i64, last: i64) -> Self {
         let at = |offset| Some(Cursor::from_iter([(partition, offset)]));
+        let mut search = Search::new(Direction::Forward);
+        search.shows_aborted = true;
+        search.after = at(first);
+        search.before = at(last.saturating_add(1));
         Self {
+            topic_id: topic.metadata().id,
             partitions: Some(partition..=partition),
             start: Start::Beginning,
-            shows_aborted: true,
-            filter: Filter::default(),
+            search,
             views: Views::AUTOMATIC,
             limit: 1,
-            after: at(first),
-            before: at(last.saturating_add(1)),
             kept: vec![
                 ("partition", partition.to_string()),
                 ("isolation", "all".into()),
@@ -198,13 +178,35 @@ impl Selection {
         }
     }
 
+    /// The same records in the order in which they were written, which keeps the history of each key when they are written again.
+    pub(super) fn oldest_first(mut self) -> Result<Self> {
+        if self.search.before.is_some() && self.search.after.is_none() {
+            return Err(Error::invalid("The field before needs the field after."));
+        }
+        if self.start == Start::Newest {
+            self.start = Start::Beginning;
+        }
+        Ok(self)
+    }
+
+    /// Whether the selection has a condition on the content of records.
     pub(super) const fn is_search(&self) -> bool {
-        !self.filter.accepts_all()
+        !self.search.filter.accepts_all()
+    }
+
+    pub(super) const fn has_cursor(&self) -> bool {
+        self.search.after.is_some() || self.search.before.is_some()
+    }
+
+    /// The value of a field that differs from its default.
+    pub(super) fn field(&self, name: &str) -> Option<&str> {
+        let found = self.kept.iter().find(|(it, _)| *it == name);
+        found.map(|(_, value)| value.as_str())
     }
 
     /// The direction in which the selection is read. A list may show it in the other one.
     pub(super) fn direction(&self) -> Direction {
-        match (&self.after, &self.before) {
+        match (&self.search.after, &self.search.before) {
             (None, Some(_)) => Direction::Backward,
             (None, None) if self.start == Start::Newest => Direction::Backward,
             _ => Direction::Forward,
@@ -218,17 +220,29 @@ impl Selection {
             .iter()
             .map(|(name, value)| (*name, value.as_str()));
         let kept = kept.filter(|(name, _)| more.iter().all(|(other, _)| name != other));
-        let pairs = kept.chain(more.iter().copied().filter(|(_, value)| !value.is_empty()));
-        urls::with_query(path, pairs)
+        let more = more.iter().copied().filter(|(_, value)| !value.is_empty());
+        let id = self.topic_id.to_string();
+        let has_cursor = more
+            .clone()
+            .any(|(name, _)| matches!(name, "after" | "before"));
+        urls::with_query(
+            path,
+            kept.chain(more)
+                .chain(has_cursor.then_some((TOPIC_ID, &*id))),
+        )
+    }
+
+    /// Like [`link`](Self::link), with the cursors of this selection.
+    pub(super) fn exact_link(&self, path: &str, more: &[(&str, &str)]) -> String {
+        let fields = self.fields();
+        let fields = fields.iter().map(|(name, value)| (*name, value.as_str()));
+        urls::with_query(path, fields.chain(more.iter().copied()))
     }
 
     /// A link to `path` that goes on reading from `cursor`, in the direction of this selection.
     pub(super) fn continuation(&self, path: &str, cursor: &Cursor) -> String {
-        let end = self
-            .before
-            .as_ref()
-            .map(Cursor::to_string)
-            .unwrap_or_default();
+        let end = self.search.before.as_ref().map(Cursor::to_string);
+        let end = end.unwrap_or_default();
         match self.direction() {
             Direction::Forward => {
                 self.link(path, &[("after", &cursor.to_string()), ("before", &end)])
@@ -239,27 +253,22 @@ impl Selection {
 
     /// The fields of this selection with its cursors, for a form or link that repeats it exactly.
     pub(super) fn fields(&self) -> Vec<(&'static str, String)> {
-        let cursors = [("after", &self.after), ("before", &self.before)].into_iter();
+        let cursors = [
+            ("after", &self.search.after),
+            ("before", &self.search.before),
+        ]
+        .into_iter();
         let cursors = cursors.filter_map(|(name, it)| Some((name, it.as_ref()?.to_string())));
-        self.kept.iter().cloned().chain(cursors).collect()
-    }
-
-    /// Starts at the beginning, if the selection has the default start. Returns whether it had.
-    pub(super) fn prefer_beginning(&mut self, fields: &Fields) -> bool {
-        let is_default = ["from", "after", "before"]
-            .iter()
-            .all(|it| fields.get(it).is_none());
-        if is_default {
-            self.start = Start::Beginning;
-            self.kept.push(("from", "beginning".to_owned()));
-        }
-        is_default
+        let id = self
+            .has_cursor()
+            .then(|| (TOPIC_ID, self.topic_id.to_string()));
+        self.kept.iter().cloned().chain(cursors).chain(id).collect()
     }
 
     /// The selection in words.
     pub(super) fn describe(&self) -> String {
         if let (Some(partitions), Some(after), Some(before)) =
-            (&self.partitions, &self.after, &self.before)
+            (&self.partitions, &self.search.after, &self.search.before)
             && let partition = *partitions.start()
             && partition == *partitions.end()
             && let Some(offset) = after.get(partition)
@@ -272,18 +281,22 @@ impl Selection {
             Some(it) if it.start() == it.end() => format!("Records of partition {}", it.start()),
             Some(it) => format!("Records of partitions {} to {}", it.start(), it.end()),
         };
-        words += &match (self.start, &self.after, &self.before) {
+        let search = &self.search;
+        words += &match (self.start, &search.after, &search.before) {
             (_, Some(_), Some(_)) => " in the chosen range of offsets".to_owned(),
             (_, Some(_), _) | (_, _, Some(_)) => " from the position reached before".to_owned(),
+            _ if search.since.is_some() => String::new(),
             (Start::Newest, ..) => " from the newest".to_owned(),
             (Start::Beginning, ..) => " from the beginning".to_owned(),
-            (Start::Time(time), ..) => format!(" from {}", format::time(time)),
             (Start::Offset(offset), ..) => format!(" from offset {offset}"),
         };
-        if let Some((_, query)) = self.kept.iter().find(|(name, _)| *name == "q") {
+        for (word, time) in [("from", search.since), ("until just before", search.until)] {
+            words.extend(time.map(|it| format!(" {word} {} UTC", format::exact_time(it))));
+        }
+        if let Some(query) = self.field("q") {
             words += &format!(" that match “{query}”");
         }
-        if self.shows_aborted {
+        if search.shows_aborted {
             words += ", including those of aborted and open transactions";
         }
         words
@@ -296,9 +309,10 @@ impl Selection {
         };
         let last = Saturate::<i32>::saturate(count) - 1;
         if *range.end() > last {
-            return Err(Error::not_found(format!(
-                "The topic has the partitions 0 to {last}."
-            )));
+            return Err(
+                Error::not_found(format!("The topic has the partitions 0 to {last}."))
+                    .at("partition"),
+            );
         }
         Ok(range.clone().collect())
     }
@@ -312,14 +326,10 @@ impl Selection {
 
     /// Like [`resolve_decoded`](Self::resolve_decoded), for a result that is incomplete if an open transaction hides records.
     pub(super) async fn plan_all(&self, context: &Context, keep: Keep) -> Result<Plan> {
-        let Resolved { mut plan, bounds } = self.resolve_decoded(context, keep).await?;
-        // A read that continues backward has reported the end of the log already.
-        if !self.shows_aborted && self.before.is_none() {
-            for (partition, bounds) in bounds {
-                plan.problems.add_open_transaction(partition, bounds);
-            }
-        }
-        Ok(plan)
+        Ok(self
+            .resolve_decoded(context, keep)
+            .await?
+            .into_complete_plan())
     }
 
     /// Like [`resolve`](Self::resolve), for a use of the bytes alone. It selects the same records as a list.
@@ -333,77 +343,49 @@ impl Selection {
     /// Looks up the offsets of the selected partitions. Fails only if none of them can be read.
     pub(super) async fn resolve(&self, topic: &Topic, keep: Keep) -> Result<Resolved> {
         let partitions = &self.partitions(topic.partition_count())?;
-        let mut times = BTreeMap::new();
-        // The time comes first, so that its offsets are within the bounds.
-        if let (Start::Time(time), None, None) = (self.start, &self.after, &self.before) {
-            let query = OffsetQuery::Timestamp(time);
-            let offsets = topic
-                .offsets(partitions, query, Isolation::ReadUncommitted)
-                .await;
-            times = partitions.iter().copied().zip(offsets).collect();
+        let mut search = self.search.clone();
+        search.direction = self.direction();
+        if let Start::Offset(offset) = self.start
+            && !self.has_cursor()
+        {
+            search.after = Some(partitions.iter().map(|it| (*it, offset)).collect());
         }
-        let direction = self.direction();
-        let (mut ranges, mut bounds, mut errors) = (Vec::new(), BTreeMap::new(), Vec::new());
-        for (partition, found) in topic.bounds(partitions).await {
-            let time = times.remove(&partition).transpose();
-            match found.and_then(|found| Ok((found, time?.flatten()))) {
-                Ok((found, time)) => {
-                    ranges.push(self.range(partition, found, time));
-                    bounds.insert(partition, found);
-                }
-                Err(error) => errors.push((partition, error)),
-            }
-        }
-        if let Some((_, error)) = errors.first().filter(|_| ranges.is_empty()) {
-            return Err(error.clone().into());
-        }
-        let origin = self.after.as_ref().or(self.before.as_ref());
-        let origin = errors
-            .iter()
-            .filter_map(|it| Some((it.0, origin?.get(it.0)?)));
-        let mut problems = Problems::default();
+        let mut resolved = search.resolve(topic, partitions).await?;
+        resolved.plan.keep = keep;
         if self.partitions.is_none() && topic.partition_count() > MAX_PARTITIONS {
             let text = "Not read, nor are those after it. Choose them as a range of partitions.";
-            problems.add(MAX_PARTITIONS.saturate(), text.to_owned());
+            (resolved.plan.problems).add(MAX_PARTITIONS.saturate(), text.to_owned());
         }
-        for (partition, error) in &errors {
-            problems.add(*partition, error.to_string());
-        }
-        let mut plan = Plan::new(ranges, direction);
-        (plan.filter, plan.keep) = (self.filter.clone(), keep);
-        plan.shows_aborted = self.shows_aborted;
-        (plan.origin, plan.problems) = (origin.collect(), problems);
-        Ok(Resolved { plan, bounds })
+        Ok(resolved)
     }
+}
 
-    /// The offset after the last record that this selection can see.
-    pub(super) const fn end(&self, bounds: Bounds) -> i64 {
-        if self.shows_aborted {
-            bounds.end
-        } else {
-            bounds.stable
-        }
-    }
-
-    /// `time` is the offset of the first record at or after the start time, if there is one.
-    fn range(&self, partition: i32, bounds: Bounds, time: Option<i64>) -> Range {
-        let end = self.end(bounds);
-        let low = match (&self.after, &self.before, self.start) {
-            (Some(after), ..) => after.get(partition).unwrap_or(0),
-            (None, None, Start::Time(_)) => time.unwrap_or(end),
-            (None, None, Start::Offset(offset)) => offset,
-            _ => 0,
-        };
-        let low = low.clamp(bounds.start, end);
-        // A partition that a closed range does not mention is not part of it.
-        let unmentioned = if self.after.is_some() { low } else { end };
-        let high = self
-            .before
-            .as_ref()
-            .map(|it| it.get(partition).unwrap_or(unmentioned));
-        let high = high.unwrap_or(end).clamp(low, end);
-        Range::new(partition, low, high, bounds.stable)
-    }
+/// The fields that links keep. An age becomes the time that it stands for now, so that each page has the same selection.
+fn kept(fields: &Fields, from: &str, search: &Search) -> Vec<(&'static str, String)> {
+    let time = |time: Option<i64>| time.map(format::exact_time).unwrap_or_default();
+    let offset = if from == "offset" {
+        fields.text("offset")
+    } else {
+        ""
+    };
+    let all = [
+        ("partition", fields.text("partition"), ""),
+        ("from", from, STARTS[0].0),
+        ("time", &time(search.since), ""),
+        ("until", &time(search.until), ""),
+        ("offset", offset, ""),
+        ("isolation", fields.text("isolation"), ISOLATIONS[0].0),
+        ("q", fields.text("q"), ""),
+        ("kind", fields.text("kind"), KINDS[0].0),
+        ("view", fields.text("view"), VIEWS[0].0),
+        ("keys", fields.text("keys"), ""),
+        ("limit", fields.text("limit"), &DEFAULT_LIMIT.to_string()),
+    ];
+    let set = all
+        .into_iter()
+        .filter(|(_, value, default)| !value.is_empty() && value != default);
+    set.map(|(name, value, _)| (name, value.to_owned()))
+        .collect()
 }
 
 fn parse_partitions(text: &str) -> Result<Option<RangeInclusive<i32>>> {
@@ -417,7 +399,8 @@ fn parse_partitions(text: &str) -> Result<Option<RangeInclusive<i32>>> {
         Some((first, last)) if first <= last && last - first < most => Ok(Some(first..=last)),
         _ => Err(Error::invalid(format!(
             "Choose one partition, or a range of up to {most}, such as 0-9."
-        ))),
+        ))
+        .at("partition")),
     }
 }
 
@@ -426,26 +409,20 @@ mod tests {
     use super::*;
 
     fn parse(query: &str) -> Result<Selection> {
-        Selection::parse(&Fields::decode(query.as_bytes()))
+        Selection::parse(&Fields::decode(query.as_bytes()), Uuid::ZERO)
     }
 
     #[test]
-    fn ranges_stay_within_the_log() {
-        let bounds = Bounds::new(10, 80, 90);
-        for (query, expected) in [
-            ("", (10, 80)),
-            ("isolation=all", (10, 90)),
-            ("from=offset&offset=3", (10, 80)),
-            ("from=offset&offset=500", (80, 80)),
-            ("from=time&time=5", (80, 80)),
-            ("from=offset&offset=50&before=0.40", (10, 40)),
-            ("before=0.4", (10, 10)),
-            ("after=0.20&before=0.30", (20, 30)),
-            ("after=0&before=5", (10, 10)),
-        ] {
-            let range = parse(query).unwrap().range(1, bounds, None);
-            assert_eq!((range.low, range.high), expected, "{query}");
-        }
+    fn every_link_has_the_times_of_the_first_page() {
+        let first = parse("time=1h&until=2999-01-01+00:00:07").unwrap();
+        assert_eq!(first.start, Start::Beginning);
+        assert!(
+            first
+                .describe()
+                .ends_with("until just before 2999-01-01 00:00:07 UTC")
+        );
+        let next = parse(&first.link("", &[("after", "5")])[1..]).unwrap();
+        assert_eq!(next.search.times(), first.search.times());
     }
 
     #[test]
@@ -454,7 +431,7 @@ mod tests {
             parse("q=a%26b+%3Cc%3E&kind=text&from=newest&time=1&limit=50&before=3").unwrap();
         assert_eq!(
             selection.link("/r", &[("after", "1.2")]),
-            "/r?q=a%26b+%3Cc%3E&after=1.2"
+            format!("/r?q=a%26b+%3Cc%3E&after=1.2&topic_id={}", Uuid::ZERO)
         );
         assert_eq!(selection.link("/r", &[("q", "")]), "/r");
     }
@@ -474,6 +451,9 @@ mod tests {
             "limit=501",
             "view=x",
             "after=x",
+            "after=1&topic_id=other",
+            "until=soon",
+            "time=1h&until=2h",
         ] {
             assert!(parse(query).is_err(), "{query}");
         }

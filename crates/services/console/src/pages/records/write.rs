@@ -26,7 +26,9 @@ impl From<WriteError> for Error {
             true => "The write may still have succeeded: look at the topic before you repeat it.",
             false => "The write did not take place.",
         };
-        let Self { status, message } = error.cause.into();
+        let Self {
+            status, message, ..
+        } = error.cause.into();
         Self::new(
             status,
             format!("{}. {outcome}", message.trim_end_matches('.')),

@@ -59,6 +59,9 @@ struct Page {
 /// With `subject` in the URL, the form starts with the latest version of that subject.
 pub(super) async fn form(visit: Visit) -> Result<Response> {
     let registry = visit.registry()?;
+    if let Some(refusal) = &visit.refusal {
+        return show(&visit, Draft::posted(&refusal.fields), None);
+    }
     let mut draft = Draft::default();
     if let Some(subject) = Some(visit.query.text("subject")).filter(|it| !it.is_empty()) {
         registry.rights.check(Right::Read, subject).await?;
@@ -101,8 +104,10 @@ fn show(visit: &Visit, draft: Draft, outcome: Option<Result<Verdict>>) -> Result
         Some(Err(error)) => error.status,
         _ => StatusCode::OK,
     };
+    let mut frame = visit.frame(Section::Schemas, "Draft");
+    let outcome = outcome.filter(|it| !frame.form.refuse(&Fields::default(), it));
     let page = render(&Page {
-        frame: visit.frame(Section::Schemas, "Draft"),
+        frame,
         draft,
         outcome,
     })?;
@@ -136,9 +141,14 @@ impl Draft {
         if self.subject.is_empty() || self.schema.trim().is_empty() {
             return Err(Error::invalid("Enter a subject and a schema."));
         }
-        check_name("subject", &self.subject)?;
+        check_name("subject", &self.subject).map_err(|it| it.at("subject"))?;
         let format = Format::from_name(&self.format);
         let format = format.ok_or_else(|| Error::invalid("Choose a format."))?;
+        let references = self.references().map_err(|it| it.at("references"))?;
+        Ok(Definition::new(format, &self.schema, references))
+    }
+
+    fn references(&self) -> Result<Vec<Reference>> {
         let lines = self.references.lines().map(str::trim);
         let references = lines.filter(|it| !it.is_empty()).map(parse_reference);
         let references: Vec<_> = references.collect::<Result<_>>()?;
@@ -153,7 +163,7 @@ impl Draft {
                 )));
             }
         }
-        Ok(Definition::new(format, &self.schema, references))
+        Ok(references)
     }
 
     async fn judge(&self, registry: &Registry) -> Result<Verdict> {

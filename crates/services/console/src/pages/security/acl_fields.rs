@@ -129,11 +129,11 @@ pub(super) fn granted(form: &Fields) -> Result<Vec<Acl>> {
         format!("User:{principal}")
     };
     if principal.starts_with(':') || principal.ends_with(':') {
-        return Err(Error::invalid(
-            "A principal has a type and a name, as in User:alice.",
-        ));
+        return Err(
+            Error::invalid("A principal has a type and a name, as in User:alice.").at("principal"),
+        );
     }
-    let host = host(form.get("host").unwrap_or("*"))?;
+    let host = host(form.get("host").unwrap_or("*")).map_err(|it| it.at("host"))?;
     let mut permission = Permission::ALLOW;
     let mut grants: Vec<(ResourceType, String, Vec<Op>)> = Vec::new();
     match form.text("role") {
@@ -213,7 +213,7 @@ fn custom(form: &Fields) -> Result<(ResourceType, String, Vec<Op>)> {
     let name = match (kind.code, form.get("name")) {
         (ResourceType::CLUSTER, None | Some(CLUSTER_NAME)) => CLUSTER_NAME.to_owned(),
         (ResourceType::CLUSTER, Some(_)) => {
-            return Err(Error::invalid("Leave the name empty for the cluster."));
+            return Err(Error::invalid("Leave the name empty for the cluster.").at("name"));
         }
         _ => form.required("name")?,
     };
@@ -228,11 +228,12 @@ fn custom(form: &Fields) -> Result<(ResourceType, String, Vec<Op>)> {
                         "{name} does not apply to this resource. Its operations are {}.",
                         names.join(", ")
                     ))
+                    .at("operation")
                 })?,
         );
     }
     if chosen.is_empty() {
-        return Err(Error::invalid("Choose at least one operation."));
+        return Err(Error::invalid("Choose at least one operation.").at("operation"));
     }
     chosen.sort_unstable();
     chosen.dedup();

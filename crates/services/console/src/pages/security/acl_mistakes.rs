@@ -5,7 +5,12 @@ use std::net::{IpAddr, SocketAddr};
 use ottla_client::admin::acls::{Acl, CLUSTER_NAME, PatternType, ResourceType};
 
 use super::acl_fields::{self, Kind, operation_name};
-use crate::{change::Change, error::Error, form::Fields, format};
+use crate::{
+    change::{Alternative, Change},
+    error::Error,
+    form::Fields,
+    format,
+};
 
 /// The characters with a meaning in globs and regular expressions, apart from the dot.
 const PATTERN_CHARACTERS: [char; 8] = ['*', '?', '[', '(', '|', '^', '$', '\\'];
@@ -54,14 +59,24 @@ impl Review {
 
     /// Refuses `change` if the form has a mistake, and offers the corrected form if that is valid.
     pub(super) fn annotate(self, change: Change) -> Change {
-        let mut change = self.warning.into_iter().fold(change, Change::warning);
+        let mut change = self.warning.iter().fold(change, Change::warning);
         if !self.mistakes.is_empty() {
             change = change.refused(Error::invalid(self.mistakes.join(" ")));
         }
-        if self.corrections.is_empty() || acl_fields::granted(&self.corrected).is_err() {
+        if !self.has_correction() {
             return change;
         }
-        change.correction(self.corrections.join(" and "), self.corrected)
+        change.alternative(Alternative {
+            text: format!("Did you mean {}?", self.corrections.join(" and ")),
+            button: "Preview the correction",
+            form: self.corrected,
+            input: None,
+        })
+    }
+
+    /// Whether the form would be valid with the corrections.
+    pub(super) fn has_correction(&self) -> bool {
+        !self.corrections.is_empty() && acl_fields::granted(&self.corrected).is_ok()
     }
 
     fn correct(&mut self, field: &str, value: &str, summary: String) {

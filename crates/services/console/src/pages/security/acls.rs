@@ -76,6 +76,16 @@ fn operation(acl: &Acl) -> String {
     operation_name(acl.operation)
 }
 
+/// `acl` without its principal and host, such as `Allow Read on Topic: orders`.
+fn rule(acl: &Acl) -> String {
+    format!(
+        "{} {} on {}",
+        permission(acl),
+        operation(acl),
+        resource(acl)
+    )
+}
+
 pub(super) async fn list(visit: Visit) -> Result<Response> {
     let query = &visit.query;
     let mut list = visit.listing("principal");
@@ -124,9 +134,8 @@ pub(super) async fn list(visit: Visit) -> Result<Response> {
 
 #[derive(Template)]
 #[template(path = "security/grant.html")]
-struct GrantPage<'a> {
+struct GrantPage {
     frame: Frame,
-    query: &'a Fields,
     /// The value, the label and the state of each radio button.
     roles: [(&'static str, &'static str, bool); 3],
     types: Options,
@@ -134,12 +143,11 @@ struct GrantPage<'a> {
 }
 
 pub(super) async fn form(visit: Visit) -> Result<Response> {
-    let chosen = visit.query.get("role").unwrap_or("producer");
+    let chosen = visit.typed().get("role").unwrap_or("producer");
     render(&GrantPage {
         frame: visit.frame(Section::Security, "Grant access"),
-        query: &visit.query,
         roles: ROLES.map(|(value, label)| (value, label, value == chosen)),
-        types: Options::new(KINDS.map(|it| it.label), visit.query.text("type")),
+        types: Options::new(KINDS.map(|it| it.label), visit.typed().text("type")),
         operations: acl_fields::operations().map(operation_name).collect(),
     })
 }
@@ -168,6 +176,7 @@ pub(super) async fn grant(visit: Visit, form: Fields) -> Result<Response> {
     let review = Review::of(&form);
     let acls = match acl_fields::granted(&form) {
         Ok(acls) => acls,
+        Err(error) if !review.has_correction() => return Err(error),
         Err(error) => {
             let change = Change::new(Section::Security, "Add ACLs", PATH).refused(error.clone());
             return review
@@ -192,11 +201,12 @@ pub(super) async fn grant(visit: Visit, form: Fields) -> Result<Response> {
                 "The response does not cover all ACLs.",
             ));
         }
-        let names = acls
-            .iter()
-            .map(|it| format!("{} on {}", operation(it), resource(it)));
-        let count = require_all(names.zip(results))?;
-        let message = format!("Added {} for {principal}.", format::plural(count, "ACL"));
+        let count = require_all(acls.iter().map(rule).zip(results))?;
+        let message = format!(
+            "Added {} for {principal}: {}.",
+            format::plural(count, "ACL"),
+            format::list(acls.iter().map(rule))
+        );
         Ok(Done::new(message, principal_link(principal)))
     };
     change.run(&visit, &form, action).await
@@ -227,7 +237,7 @@ pub(super) async fn remove(visit: Visit, form: Fields) -> Result<Response> {
             return Err(Error::not_found("This ACL no longer exists."));
         }
         Ok(Done::new(
-            format!("Removed an ACL of {}.", acl.principal),
+            format!("Removed an ACL of {}: {}.", acl.principal, rule(&acl)),
             PATH,
         ))
     };

@@ -1,11 +1,12 @@
 //! Quotas and their entities in forms, URLs and command lines.
 
 use ottla_client::admin::quotas::{EntityType, NameFilter, QuotaEntity};
+use ottla_operations::units;
 
 use crate::{
     command::CommandLine,
     error::{Error, Result},
-    form::Fields,
+    form::{Fields, parse_whole},
     format, urls,
 };
 
@@ -24,8 +25,16 @@ const fn key(name: &'static str, label: &'static str, unit: &'static str) -> Key
 const CONNECTIONS: &str = "connection_creation_rate";
 
 pub(super) const KEYS: [Key; 5] = [
-    key("producer_byte_rate", "Produce", "Bytes per second"),
-    key("consumer_byte_rate", "Fetch", "Bytes per second"),
+    key(
+        "producer_byte_rate",
+        "Produce",
+        "Bytes per second, or a rate such as 10 MiB/s",
+    ),
+    key(
+        "consumer_byte_rate",
+        "Fetch",
+        "Bytes per second, or a rate such as 10 MiB/s",
+    ),
     key(
         "request_percentage",
         "Request time",
@@ -70,7 +79,8 @@ pub(super) fn entity(fields: &Fields) -> Result<Option<QuotaEntity>> {
         if has("default") && !name.is_empty() {
             return Err(Error::invalid(format!(
                 "{label}: give a name or choose the default, not both."
-            )));
+            ))
+            .at(kind.name()));
         } else if has("default") {
             entity = entity.and(kind, None);
         } else if has("empty") || !name.is_empty() {
@@ -78,9 +88,10 @@ pub(super) fn entity(fields: &Fields) -> Result<Option<QuotaEntity>> {
         }
     }
     if entity.names.contains_key(&EntityType::Ip) && entity.names.len() > 1 {
-        return Err(Error::invalid(
-            "An IP address cannot be combined with a user or a client id.",
-        ));
+        return Err(
+            Error::invalid("An IP address cannot be combined with a user or a client id.")
+                .at(EntityType::Ip.name()),
+        );
     }
     Ok((!entity.names.is_empty()).then_some(entity))
 }
@@ -123,24 +134,38 @@ pub(super) fn filter_for(entity: &QuotaEntity) -> Vec<(EntityType, NameFilter)> 
         .collect()
 }
 
+/// Reads a value, which may have the unit with which it is [`shown`].
+fn parse(key: &Key, text: &str) -> Result<f64> {
+    let unit = if key.name.ends_with("percentage") {
+        "%"
+    } else {
+        "/s"
+    };
+    let number = text.trim_end_matches(unit).trim_end();
+    let whole = parse_whole(number).or_else(|| units::convert(key.name, text));
+    let value = whole.map(|it| it as f64).or_else(|| number.parse().ok());
+    let value = value.filter(|it| it.is_finite() && *it > 0.0);
+    value.ok_or_else(|| {
+        Error::invalid(format!(
+            "\"{text}\" is not a positive number. {}.",
+            key.unit
+        ))
+    })
+}
+
 /// The quotas in `form` that have a value.
 pub(super) fn values(form: &Fields, entity: &QuotaEntity) -> Result<Vec<(&'static str, f64)>> {
     let is_address = entity.names.contains_key(&EntityType::Ip);
     let mut values = Vec::new();
     for key in &KEYS {
-        let Some(value) = form.optional::<f64>(key.name)? else {
+        let Some(value) = form.read(key.name, |text| parse(key, text))? else {
             continue;
         };
-        if !value.is_finite() || value <= 0.0 {
-            return Err(Error::invalid(format!(
-                "{} must be a positive number.",
-                key.name
-            )));
-        }
         if is_address != (key.name == CONNECTIONS) {
             return Err(Error::invalid(format!(
                 "{CONNECTIONS} is for IP addresses only, and they have no other quota."
-            )));
+            ))
+            .at(key.name));
         }
         values.push((key.name, value));
     }
@@ -207,10 +232,17 @@ mod tests {
             parse("producer_byte_rate=&request_percentage=0.5"),
             Some(vec![("request_percentage", 0.5)])
         );
+        assert_eq!(
+            parse("producer_byte_rate=1.5+MiB/s&request_percentage=50%25"),
+            Some(vec![
+                ("producer_byte_rate", 1_572_864.0),
+                ("request_percentage", 50.0)
+            ])
+        );
         for query in [
             "producer_byte_rate=0",
             "producer_byte_rate=NaN",
-            "producer_byte_rate=1k",
+            "producer_byte_rate=1+day",
             "connection_creation_rate=1",
         ] {
             assert_eq!(parse(query), None, "{query}");

@@ -10,6 +10,7 @@ use crate::{
     change::{Change, Done},
     error::{Error, Result},
     form::Fields,
+    format,
     ui::{Frame, Listing, Section, SortKey, render},
     visit::Visit,
 };
@@ -118,6 +119,7 @@ pub(super) async fn save(visit: Visit, form: Fields) -> Result<Response> {
     let entity = edited.or(quota_fields::entity(&form)?);
     let entity = entity.ok_or_else(|| {
         Error::invalid("Name a user, a client id or an IP address, or choose a default.")
+            .at(EntityType::User.name())
     })?;
     let wanted = quota_fields::values(&form, &entity)?;
     let current = values_of(&visit, &entity).await?;
@@ -160,7 +162,7 @@ async fn change(
     if let Some(Some(user)) = entity.names.get(&EntityType::User)
         && changes.iter().any(|(_, value)| value.is_some())
     {
-        user_names::check(user).map_err(Error::invalid)?;
+        user_names::check(user).map_err(|it| Error::invalid(it).at(EntityType::User.name()))?;
     }
     let rows = changes.iter().map(|(key, value)| {
         vec![
@@ -172,6 +174,13 @@ async fn change(
     let mut change = Change::new(Section::Security, heading, PATH)
         .fact("Applies to", title(entity))
         .table(&["Quota", "Now", "New"], rows)
+        .depends_on(
+            "the quotas have changed",
+            format_args!(
+                "{:?}",
+                Vec::from_iter(KEYS.iter().map(|it| value_of(current, it.name)))
+            ),
+        )
         .command(quota_fields::command(
             visit.command("configs"),
             entity,
@@ -182,8 +191,16 @@ async fn change(
     }
     let action = async {
         visit.admin().alter_quotas(entity, changes).await?;
+        let values = changes.iter().map(|(key, value)| match value {
+            Some(_) => format!("{key} is {}", shown(key, *value)),
+            None => format!("{key} is removed"),
+        });
         Ok(Done::new(
-            format!("Changed the quotas of {}.", title(entity)),
+            format!(
+                "Changed the quotas of {}: {}.",
+                title(entity),
+                format::list(values)
+            ),
             PATH,
         ))
     };

@@ -1,7 +1,7 @@
 //! SCRAM users. A password is read from the body of a POST, salted, and never shown or stored.
 
 use askama::Template;
-use axum::{http::StatusCode, response::Response};
+use axum::response::Response;
 use ottla_client::admin::credentials::{ScramChange, ScramMechanism};
 use ottla_operations::user_names;
 
@@ -97,7 +97,6 @@ struct FormPage<'a> {
     /// The warning for a user that the node logs in with.
     lockout: Option<String>,
     unknown_users: String,
-    error: Option<Error>,
 }
 
 /// The user whose password changes, or `None` for a new user.
@@ -113,35 +112,24 @@ fn title(visit: &Visit) -> &'static str {
     }
 }
 
-/// The form, with the name and mechanism of `posted`.
-async fn render_form(visit: &Visit, posted: &Fields, error: Option<Error>) -> Result<Response> {
+pub(super) async fn form(visit: Visit) -> Result<Response> {
+    let edited = edited(&visit);
+    let typed = visit.typed();
     // Only visitors who may list the users learn which of them the node uses.
-    let (lockout, error) = match edited(visit) {
-        Some(name) => match existing_credentials(visit, name).await {
-            Ok(_) => (lockout::of_user(visit, name), error),
-            Err(unknown) => (None, error.or(Some(unknown))),
-        },
-        None => (None, error),
-    };
-    let status = error.as_ref().map(|it| it.status).unwrap_or_default();
-    let mut response = render(&FormPage {
-        frame: visit.frame(Section::Security, title(visit)),
-        is_new: edited(visit).is_none(),
-        name: edited(visit).unwrap_or_else(|| posted.text("name")),
+    if let Some(name) = edited {
+        existing_credentials(&visit, name).await?;
+    }
+    render(&FormPage {
+        frame: visit.frame(Section::Security, title(&visit)),
+        is_new: edited.is_none(),
+        name: edited.unwrap_or_else(|| typed.text("name")),
         mechanisms: Options::new(
             MECHANISMS.map(ScramMechanism::mechanism_name),
-            posted.text("mechanism"),
+            typed.text("mechanism"),
         ),
-        lockout,
-        unknown_users: lockout::unknown_users(visit),
-        error,
-    })?;
-    *response.status_mut() = status;
-    Ok(response)
-}
-
-pub(super) async fn form(visit: Visit) -> Result<Response> {
-    render_form(&visit, &Fields::default(), None).await
+        lockout: edited.and_then(|name| lockout::of_user(&visit, name)),
+        unknown_users: lockout::unknown_users(&visit),
+    })
 }
 
 async fn credentials_of(visit: &Visit, name: &str) -> Result<Credentials> {
@@ -167,12 +155,12 @@ async fn existing_credentials(visit: &Visit, name: &str) -> Result<Credentials> 
 fn password(form: &Fields) -> Result<&str> {
     let password = form.text("password");
     if password.is_empty() || password.len() > MAX_LENGTH {
-        return Err(Error::invalid(format!(
-            "A password has 1 to {MAX_LENGTH} bytes."
-        )));
+        return Err(
+            Error::invalid(format!("A password has 1 to {MAX_LENGTH} bytes.")).at("password"),
+        );
     }
     if password != form.text("repeated") {
-        return Err(Error::invalid("The two passwords differ."));
+        return Err(Error::invalid("The two passwords differ.").at("repeated"));
     }
     Ok(password)
 }
@@ -186,22 +174,14 @@ fn command(visit: &Visit, name: &str) -> CommandLine {
 }
 
 pub(super) async fn save(visit: Visit, form: Fields) -> Result<Response> {
-    match set_password(&visit, &form).await {
-        Err(error) if error.status != StatusCode::UNAUTHORIZED => {
-            render_form(&visit, &form, Some(error)).await
-        }
-        result => result,
-    }
-}
-
-async fn set_password(visit: &Visit, form: &Fields) -> Result<Response> {
-    let password = password(form)?;
+    let visit = &visit;
+    let password = password(&form)?;
     let (name, credentials, message) = if let Some(name) = edited(visit) {
         user_names::check_for_scram(name).map_err(Error::invalid)?;
         // Each mechanism has its own credential. One that stayed would still accept the old password.
         let credentials = existing_credentials(visit, name).await?;
         if lockout::of_user(visit, name).is_some() && form.text("phrase") != name {
-            return Err(Error::invalid(format!("Type {name} to confirm.")));
+            return Err(Error::invalid(format!("Type {name} to confirm.")).at("phrase"));
         }
         (
             name,
@@ -210,15 +190,17 @@ async fn set_password(visit: &Visit, form: &Fields) -> Result<Response> {
         )
     } else {
         let name = form.get("name").filter(|it| it.len() <= MAX_LENGTH);
-        let name =
-            name.ok_or_else(|| Error::invalid(format!("A name has 1 to {MAX_LENGTH} bytes.")))?;
-        user_names::check_for_scram(name).map_err(Error::invalid)?;
+        let name = name.ok_or_else(|| {
+            Error::invalid(format!("A name has 1 to {MAX_LENGTH} bytes.")).at("name")
+        })?;
+        user_names::check_for_scram(name).map_err(|it| Error::invalid(it).at("name"))?;
         let mechanism = ScramMechanism::of_mechanism(form.text("mechanism"));
         let mechanism = mechanism.ok_or_else(|| Error::invalid("Choose a mechanism."))?;
         if !credentials_of(visit, name).await?.is_empty() {
             return Err(Error::invalid(format!(
                 "The user {name} already exists. Change the password instead."
-            )));
+            ))
+            .at("name"));
         }
         (
             name,
@@ -274,6 +256,7 @@ pub(super) async fn delete(visit: Visit, form: Fields) -> Result<Response> {
     let mut updates = Vec::new();
     for (mechanism, _) in existing_credentials(&visit, name).await? {
         change = change
+            .fact("Credential", mechanism.mechanism_name())
             .command(command(&visit, name).option("--delete-config", mechanism.mechanism_name()));
         updates.push((mechanism, ScramChange::delete(mechanism)));
     }

@@ -1,6 +1,6 @@
 //! The tabs with the consumers and the producers of a topic.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use askama::Template;
 use axum::response::Response;
@@ -69,7 +69,10 @@ pub(super) async fn consumers(visit: Visit, Name(name): Name) -> Result<Response
 
     let active = readers.iter().filter(|(group, _)| group.members > 0);
     let listings: Vec<_> = active.map(|(group, _)| group.listing.clone()).collect();
-    let details = visit.admin().group_lags(&listings).await;
+    let details = visit
+        .admin()
+        .group_positions(&listings, &BTreeSet::new())
+        .await;
     let error = details
         .values()
         .find_map(|it| it.as_ref().err())
@@ -80,7 +83,7 @@ pub(super) async fn consumers(visit: Visit, Name(name): Name) -> Result<Response
             .get(&group.listing.id)
             .and_then(|it| it.as_ref().ok());
         let owners = detail
-            .map(|it| owners(&it.group, &name))
+            .map(|it| owners(it.group(), &name))
             .unwrap_or_default();
         ConsumerRow { group, lag, owners }
     });

@@ -1,18 +1,14 @@
 //! The creation of a topic.
 
-use std::{
-    collections::BTreeMap,
-    fmt::Display,
-    num::{NonZeroI16, NonZeroI32},
-};
+use std::{collections::BTreeMap, fmt::Display};
 
 use askama::Template;
 use axum::response::Response;
-use ottla_client::{NewTopic, admin::ValidatedTopic};
+use ottla_client::{ClientError, ErrorCode, NewTopic, admin::ValidatedTopic};
 
 use super::describe::{Described, all_succeeded};
 use crate::{
-    change::{Change, Done, settle},
+    change::{self, Change, Done, settle},
     error::{Error, Result},
     form::Fields,
     pages::configs::{hazards::Proposal, units},
@@ -60,19 +56,25 @@ fn settings(form: &Fields) -> Result<Vec<(&str, String)>> {
             Error::invalid(format!(
                 "The setting \"{line}\" is not of the form name=value."
             ))
+            .at("settings")
         };
         let (name, value) = line.split_once('=').ok_or_else(invalid)?;
         if pairs.len() >= MAX_SETTINGS || pairs.iter().any(|(it, _)| *it == name.trim()) {
             return Err(Error::invalid(format!(
                 "Give each setting once, and at most {MAX_SETTINGS}: \"{line}\"."
-            )));
+            ))
+            .at("settings"));
         }
         pairs.push((name.trim(), value));
     }
-    pairs
-        .into_iter()
-        .map(|(name, value)| Ok((name, units::parse(name, value)?)))
-        .collect()
+    let field = |name| if form.has(name) { name } else { "settings" };
+    let parsed = pairs.into_iter().map(|(name, value)| {
+        Ok((
+            name,
+            units::parse(name, value).map_err(|it| it.at(field(name)))?,
+        ))
+    });
+    parsed.collect()
 }
 
 /// Adds the values that the topic will have, given or inherited, and the warnings about them.
@@ -88,7 +90,13 @@ fn describe(
             "Partitions",
             or_default(partitions, validated.map(|it| it.partitions)),
         )
-        .fact("Replication factor", or_default(replicas, factor));
+        .fact("Replication factor", or_default(replicas, factor))
+        .informational(&[
+            "Partitions",
+            "Replication factor",
+            MAIN_SETTINGS[0],
+            MAIN_SETTINGS[1],
+        ]);
     let mut proposal = Proposal {
         values: BTreeMap::new(),
         replicas: factor.map(i64::from),
@@ -104,12 +112,12 @@ fn describe(
         }
     }
     if factor == Some(1) {
-        change = change.warning(ONE_REPLICA);
+        change = change.remark(ONE_REPLICA);
     }
     proposal
         .warnings(None)
         .into_iter()
-        .fold(change, Change::warning)
+        .fold(change, Change::remark)
 }
 
 fn or_default<T: Display>(given: Option<T>, default: Option<T>) -> String {
@@ -120,14 +128,22 @@ fn or_default<T: Display>(given: Option<T>, default: Option<T>) -> String {
     }
 }
 
+/// The field that the cluster's refusal of a topic is about.
+fn blamed_field(error: &ClientError, form: &Fields) -> Option<&'static str> {
+    match error.code()? {
+        ErrorCode::TOPIC_ALREADY_EXISTS | ErrorCode::INVALID_TOPIC_EXCEPTION => Some("name"),
+        ErrorCode::INVALID_PARTITIONS => Some("partitions"),
+        ErrorCode::INVALID_REPLICATION_FACTOR => Some("replication-factor"),
+        ErrorCode::INVALID_CONFIG if form.has("settings") => Some("settings"),
+        ErrorCode::INVALID_CONFIG => Some("retention.ms"),
+        _ => None,
+    }
+}
+
 pub(super) async fn create(visit: Visit, form: Fields) -> Result<Response> {
     let name: String = form.required("name")?;
-    let partitions = form
-        .optional::<NonZeroI32>("partitions")?
-        .map(NonZeroI32::get);
-    let replicas = form
-        .optional::<NonZeroI16>("replication-factor")?
-        .map(NonZeroI16::get);
+    let partitions: Option<i32> = form.number("partitions", 1)?;
+    let replicas: Option<i16> = form.number("replication-factor", 1)?;
     let settings = settings(&form)?;
     let mut topic = NewTopic::new(&name);
     let mut command = visit
@@ -149,13 +165,38 @@ pub(super) async fn create(visit: Visit, form: Fields) -> Result<Response> {
     let admin = visit.admin();
     let mut change = Change::new(Section::Topics, "Create topic", "/topics").fact("Topic", &name);
     let mut validated = None;
-    // A validation counts against the quota of partition changes, so the confirmation does not repeat it.
-    if !form.has("confirmed") {
+    // A validation counts against the quota of partition changes, so the confirmation does not repeat it. It asks for the
+    // previewed numbers instead, since the cluster's defaults may have changed.
+    if form.has("confirmed") {
+        let sizes = Fields::decode(
+            change::pinned(&form, "sizes")
+                .unwrap_or_default()
+                .as_bytes(),
+        );
+        if let Some(count) = sizes.number("partitions", 1)? {
+            topic = topic.partitions(count);
+        }
+        if let Some(factor) = sizes.number("replicas", 1)? {
+            topic = topic.replication_factor(factor);
+        }
+    } else {
         match admin.validate_topic(&topic).await {
             Ok(None) => change = change.unchecked(HIDDEN_DEFAULTS),
             Ok(described) => validated = described,
-            Err(error) => change = change.failed_validation(error),
+            Err(error) => match blamed_field(&error, &form) {
+                Some(field) => return Err(Error::from(error).at(field)),
+                None => change = change.failed_validation(error),
+            },
         }
+    }
+    if let Some(it) = &validated {
+        change = change.pin(
+            "sizes",
+            format_args!(
+                "partitions={}&replicas={}",
+                it.partitions, it.replication_factor
+            ),
+        );
     }
     let change = describe(
         change,

@@ -129,23 +129,18 @@ pub(super) async fn delete(visit: Visit, form: Fields) -> Result<Response> {
     let offered = Box::pin(unused::find(admin, &snapshot, days))
         .await?
         .offered;
-    let mut warnings = Vec::new();
-    for name in selection.keys() {
-        let Some(row) = offered.iter().find(|it| it.name == *name) else {
-            return Err(Error::invalid(format!(
-                "Nothing was deleted: {name} was used since it was listed, or its use is unknown. Reload the list."
-            )));
-        };
-        if row.is_copied() {
-            let time = format::last_use(row.usage.written()).to_lowercase();
-            warnings.push(format!("{name} was written {time}, with old records. If it is a new copy, its consumers may not have started yet."));
-        }
+    if let Some(name) = selection
+        .keys()
+        .find(|name| offered.iter().all(|it| it.name != **name))
+    {
+        return Err(Error::invalid(format!(
+            "Nothing was deleted: {name} was used since it was listed, or its use is unknown. Reload the list."
+        )));
     }
     let count = format::plural(topics.len(), "topic");
     let names: Vec<_> = selection.keys().map(|it| (*it).to_owned()).collect();
     let pattern = Vec::from_iter(names.iter().map(|it| literal_pattern(it))).join("|");
     let change = Change::new(Section::Topics, format!("Delete {count}"), back);
-    let change = warnings.into_iter().fold(change, Change::warning);
     let change = with_consequences(change, admin, &names)
         .await
         .confirm_by_typing(match &*names {
@@ -225,7 +220,7 @@ fn describe(
             "Some records, settings or groups are unknown: {error}"
         ));
     }
-    change.table(&["Topic", "Records", "On disk", "Groups without members"], rows).unchecked(
+    change.table(&["Topic", "Records", "On disk", "Groups without members"], rows).informational(&["Records", "On disk"]).unchecked(
         "The cluster does not know of jobs that run less often than the period, and does not reveal groups that your ACLs hide.",
     )
 }

@@ -93,6 +93,7 @@ pub(super) async fn undelete(visit: Visit, form: Fields) -> Result<Response> {
     let (admin, selector) = (visit.admin(), form.required::<Selector>("topic")?);
     let options = Options {
         new_name: form.optional("name")?.filter(|it| *it != selector.name),
+        name_field: Some("Undelete as"),
         ..Options::default()
     };
     let plan = Plan::make(admin, &selector, &options).await?;
@@ -103,14 +104,9 @@ pub(super) async fn undelete(visit: Visit, form: Fields) -> Result<Response> {
         )));
     }
     let lossy = plan.lossy_partitions();
-    let loss = joined(lossy.iter().map(|it| it.0));
     let action = async {
-        if !lossy.is_empty() && form.text("loss") != loss {
-            return Err(Error::invalid(
-                "Nothing was changed, since the available copies have changed. Review the plan again.",
-            ));
-        }
         let result = plan.run(admin, &lossy).await?;
+        let is_complete = result.unknown.is_empty();
         let mut sentences = vec![format!("Undeleted {}.", plan.name)];
         sentences.extend(result.unknown);
         if !result.transactions.is_empty() {
@@ -124,13 +120,13 @@ pub(super) async fn undelete(visit: Visit, form: Fields) -> Result<Response> {
         if result.is_retention_off {
             sentences.push("Its retention is off until you enable it.".to_owned());
         }
-        Ok(Done::new(
-            sentences.join(" "),
-            urls::topic(&plan.name) + "/partitions",
-        ))
+        Ok(
+            Done::new(sentences.join(" "), urls::topic(&plan.name) + "/partitions")
+                .complete_if(is_complete),
+        )
     };
     preview(&visit, &plan)
-        .pin("loss", &loss)
+        .depends_on("the available copies have changed", joined(&lossy))
         .run(&visit, &form, action)
         .await
 }
@@ -141,7 +137,7 @@ fn change_of(title: &str, topic: &DeletedTopic) -> Change {
         .fact("Id", topic.kept.id)
         .fact("Deleted", format::time(topic.kept.deleted_at.0))
         .fact("On disk", format::bytes(topic.kept.bytes))
-        .pin("topic", topic.selector())
+        .informational(&["On disk"])
 }
 
 fn preview(visit: &Visit, plan: &Plan) -> Change {
@@ -218,7 +214,7 @@ async fn with_clients(change: Change, admin: &Admin, topics: &[String]) -> Chang
             let change = unknown.fold(change, |change, broker| {
                 change.unchecked(format!("{broker} Its clients are unknown."))
             });
-            users.fold(change, Change::warning)
+            users.fold(change, Change::remark)
         }
         Err(error) => change.unchecked(format!("The connected clients are unknown. {error}")),
     }

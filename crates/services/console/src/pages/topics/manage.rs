@@ -6,7 +6,7 @@ use askama::Template;
 use axum::response::Response;
 use ottla_client::{Admin, NewPartitions};
 use ottla_operations::deleted::DeletionPolicy;
-use ottla_types::cluster_mirror::MirrorState;
+use ottla_types::{cluster_mirror::MirrorState, text::abridged};
 use serde_json::json;
 
 use super::{
@@ -14,7 +14,7 @@ use super::{
     describe::{Described, all_succeeded},
 };
 use crate::{
-    change::{Change, Done, settle},
+    change::{self, Change, Done, settle},
     error::{Error, Result},
     form::Fields,
     format, linking,
@@ -23,6 +23,9 @@ use crate::{
     urls::{self, Name},
     visit::Visit,
 };
+
+/// The most partitions that a result names.
+const NAMED_PARTITIONS: usize = 20;
 
 #[derive(Template)]
 #[template(path = "topics/manage.html")]
@@ -70,19 +73,11 @@ async fn protection(admin: &Admin, name: &str) -> Result<Option<String>> {
         .map(|it| it.refusal(name, consequence)))
 }
 
-/// The topic that `form` changes. A confirmation does not apply to a new topic of the same name.
-async fn target(admin: &Admin, name: &str, form: &Fields) -> Result<Described> {
+/// The topic that is to be changed, unless it is protected.
+async fn target(admin: &Admin, name: &str) -> Result<Described> {
     let topic = Described::load(admin, name).await?;
     if let Some(reason) = protection(admin, name).await? {
-        return Err(Error::invalid(format!("Nothing was changed. {reason}")));
-    }
-    if form
-        .get("topic_id")
-        .is_some_and(|it| it != topic.id.to_string())
-    {
-        return Err(Error::invalid(format!(
-            "Nothing was changed: since the preview, {name} was deleted and created again."
-        )));
+        return Err(Error::invalid(reason));
     }
     Ok(topic)
 }
@@ -90,7 +85,7 @@ async fn target(admin: &Admin, name: &str, form: &Fields) -> Result<Described> {
 fn change_of(topic: &Described, title: &str) -> Change {
     let change = Change::new(Section::Topics, title, urls::topic(&topic.name) + "/manage")
         .fact("Topic", &topic.name)
-        .pin("topic_id", topic.id);
+        .of_topic(topic.id);
     if topic.is_internal {
         return change.warning("The brokers keep their own state in this topic. Changing it can lose offsets or transactions.");
     }
@@ -103,13 +98,15 @@ pub(super) async fn add_partitions(
     form: Fields,
 ) -> Result<Response> {
     let admin = visit.admin();
-    let topic = target(admin, &name, &form).await?;
-    let (now, total) = (topic.partitions.len(), form.required::<i32>("partitions")?);
+    let topic = target(admin, &name).await?;
+    let now = topic.partitions.len();
+    let total: i32 = form.required_number("partitions", 1)?;
     if !usize::try_from(total).is_ok_and(|it| it > now) {
         return Err(Error::invalid(format!(
             "The topic has {}. Enter a larger total.",
             format::plural(now, "partition")
-        )));
+        ))
+        .at("partitions"));
     }
     let command = visit
         .command("topics")
@@ -152,22 +149,15 @@ fn purge_targets(
     form: &Fields,
     ranges: &BTreeMap<i32, Result<(i64, i64)>>,
 ) -> Result<BTreeMap<i32, i64>> {
-    if let Some(pinned) = form.get("offsets") {
+    if let Some(pinned) = change::pinned(form, "offsets") {
         return serde_json::from_str(pinned)
             .map_err(|error| Error::invalid(format!("The offsets are not valid: {error}.")));
     }
-    let (only, before) = (
-        form.optional::<i32>("partition")?,
-        form.optional::<i64>("before")?,
-    );
-    if let Some(index) = only.filter(|it| !ranges.contains_key(it)) {
-        return Err(Error::invalid(format!(
-            "The topic has no partition {index}."
-        )));
-    }
+    let only: Option<i32> = form.number("partition", 0)?;
     // To the brokers, -1 means the end.
-    if before.is_some_and(|it| it < 0) {
-        return Err(Error::invalid("The offset must not be negative."));
+    let before: Option<i64> = form.number("before", 0)?;
+    if let Some(index) = only.filter(|it| !ranges.contains_key(it)) {
+        return Err(Error::invalid(format!("The topic has no partition {index}.")).at("partition"));
     }
     let mut targets = BTreeMap::new();
     for (index, range) in ranges
@@ -180,7 +170,7 @@ fn purge_targets(
             return Err(Error::invalid(format!(
                 "The offset {offset} is beyond the end of partition {index}, which is {end}. Enter an offset up to {end}, choose \
                  another partition, or leave the offset empty to purge all records."
-            )));
+            )).at("before"));
         }
         if (start + 1..=end).contains(&offset) {
             targets.insert(*index, offset);
@@ -191,7 +181,7 @@ fn purge_targets(
 
 pub(super) async fn purge(visit: Visit, Name(name): Name, form: Fields) -> Result<Response> {
     let admin = visit.admin();
-    let topic = target(admin, &name, &form).await?;
+    let topic = target(admin, &name).await?;
     let ranges = topic.ranges(admin).await;
     let targets = purge_targets(&form, &ranges)?;
     if targets.is_empty() {
@@ -235,7 +225,14 @@ pub(super) async fn purge(visit: Visit, Name(name): Name, form: Fields) -> Resul
             );
             return Err(error);
         }
-        let message = format!("Purged {} from {name}.", format::plural(records, "record"));
+        let starts = targets
+            .iter()
+            .map(|(index, offset)| format!("{offset} in partition {index}"));
+        let message = format!(
+            "Purged up to {} from {name}. Its first offset is now {}.",
+            format::plural(records, "record"),
+            abridged(Vec::from_iter(starts), NAMED_PARTITIONS)
+        );
         Ok(Done::new(message, urls::topic(&name) + "/partitions"))
     };
     change_of(&topic, "Purge records")
@@ -256,7 +253,7 @@ pub(super) async fn purge(visit: Visit, Name(name): Name, form: Fields) -> Resul
 
 pub(super) async fn delete(visit: Visit, Name(name): Name, form: Fields) -> Result<Response> {
     let admin = visit.admin();
-    let topic = target(admin, &name, &form).await?;
+    let topic = target(admin, &name).await?;
     let (ranges, snapshot) = tokio::join!(topic.ranges(admin), visit.snapshot());
     let snapshot = snapshot?;
     let records = total(
@@ -273,11 +270,9 @@ pub(super) async fn delete(visit: Visit, Name(name): Name, form: Fields) -> Resu
         .group_error
         .as_ref()
         .map(|_| "perhaps groups that could not be loaded");
-    let readers: Vec<_> = readers
-        .iter()
-        .map(|(group, _)| &*group.listing.id)
-        .chain(unknown)
-        .collect();
+    let mut readers = Vec::from_iter(readers.iter().map(|(group, _)| &*group.listing.id));
+    readers.sort_unstable();
+    readers.extend(unknown);
     let action = async {
         all_succeeded(admin.delete_topics(std::slice::from_ref(&name)).await?)?;
         settle(|| async { Described::load(admin, &name).await.is_err() }).await;
@@ -291,6 +286,11 @@ pub(super) async fn delete(visit: Visit, Name(name): Name, form: Fields) -> Resu
         .await
         .fact("Partitions", topic.partitions.len())
         .fact("Records", format::count(records))
+        .informational(&["Records"])
+        .depends_on(
+            "the topic has got its first records, or lost its last",
+            records == Some(0),
+        )
         .fact("Read by", format::list(readers))
         .confirm_by_typing(&name)
         .command(

@@ -6,7 +6,7 @@ use ottla_operations::deleted::HeldRetention;
 use super::describe::Described;
 use crate::{
     change::{Change, Done, settle},
-    error::{Error, Result},
+    error::Result,
     form::Fields,
     ui::Section,
     urls::{self, Name},
@@ -26,13 +26,7 @@ pub(super) async fn enable(visit: Visit, Name(name): Name, form: Fields) -> Resu
                 .to_owned(),
         ]
     }));
-    let previewed = format!("{id} {}", rows.concat().join(" "));
     let action = async {
-        if form.text("previewed") != previewed {
-            return Err(Error::invalid(
-                "Nothing was changed, since the topic has changed. Review the settings again.",
-            ));
-        }
         held.enable(admin).await?;
         settle(|| async { HeldRetention::load(admin, &name).await.is_err() }).await;
         Ok(Done::new(
@@ -47,7 +41,7 @@ pub(super) async fn enable(visit: Visit, Name(name): Name, form: Fields) -> Resu
         .destructive(
             "Records beyond these limits will be deleted, even if a consumer has not read them.",
         )
-        .pin("previewed", &previewed)
+        .of_topic(id)
         .command(command.option("--topic", &name).arg("--execute"))
         .run(&visit, &form, action)
         .await

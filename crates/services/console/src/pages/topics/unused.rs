@@ -1,14 +1,11 @@
 //! The topics and groups that nothing uses.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::time::Duration;
 
 use askama::Template;
 use axum::response::Response;
-use ottla_client::{Admin, Isolation, TopicPartition, admin::OffsetQuery};
-use ottla_operations::{
-    clients,
-    topic_use::{Judged, TopicUse, Uses, Verdict},
-};
+use ottla_client::Admin;
+use ottla_operations::topic_use::{Judged, TopicUse, Uses, Verdict};
 
 use super::delete_unused::listed;
 use crate::{
@@ -43,15 +40,8 @@ struct Page<'a> {
 pub(super) struct Row<'a> {
     pub(super) name: &'a str,
     topic: &'a Topic,
-    pub(super) usage: TopicUse,
+    usage: TopicUse,
     verdict: Verdict,
-}
-
-impl Row<'_> {
-    /// Whether a copy or a replay has written the topic within the period, but only with records from before it.
-    pub(super) fn is_copied(&self) -> bool {
-        self.verdict == Verdict::Unread
-    }
 }
 
 /// The topics that are not known to be in use.
@@ -65,7 +55,7 @@ pub(super) struct Findings<'a> {
 
 /// The period in a URL or a form.
 pub(super) fn days(fields: &Fields) -> Result<u16> {
-    Ok(fields.optional("days")?.unwrap_or(7))
+    Ok(fields.number("days", 0)?.unwrap_or(7))
 }
 
 pub(super) async fn find<'a>(
@@ -89,62 +79,16 @@ pub(super) async fn find<'a>(
             verdict,
         })
     };
-    let (mut findings, mut unread) = (Findings::default(), Vec::new());
+    let mut findings = Findings::default();
     for row in uses.judge(admin, period).await?.into_iter().filter_map(row) {
         match row.verdict {
-            Verdict::Used => {}
-            Verdict::Unread => unread.push(row),
+            Verdict::Used | Verdict::Unread => {}
             Verdict::Unused => findings.offered.push(row),
             Verdict::Unknown => findings.unknown.push(row),
         }
     }
-    let since_ms = format::now_ms() - i64::from(days) * i64::from(DAY_SECONDS) * 1000;
-    findings
-        .offered
-        .extend(copies_of_old_records(admin, unread, since_ms).await?);
     findings.unanswered = uses.unanswered;
     Ok(findings)
-}
-
-/// Keeps the `unread` topics that have only records from before `since_ms`, and no connected client. A migration leaves an
-/// abandoned topic in that state.
-async fn copies_of_old_records<'a>(
-    admin: &Admin,
-    mut unread: Vec<Row<'a>>,
-    since_ms: i64,
-) -> Result<Vec<Row<'a>>> {
-    let queries = Vec::from_iter(unread.iter().flat_map(|row| {
-        let name = Arc::<str>::from(row.name);
-        let query = move |index| {
-            (
-                TopicPartition::new(Arc::clone(&name), index),
-                OffsetQuery::MaxTimestamp,
-            )
-        };
-        row.topic.readable_partitions().map(query)
-    }));
-    let mut newest = BTreeMap::new();
-    for (partition, found) in admin
-        .partition_offsets(&queries, Isolation::ReadUncommitted)
-        .await
-    {
-        // A partition that does not answer, or whose records have no timestamp, may have new records.
-        let time = match found {
-            Ok(None) => continue,
-            Ok(Some(found)) => found.timestamp.filter(|it| *it >= 0).unwrap_or(i64::MAX),
-            Err(_) => i64::MAX,
-        };
-        let latest = newest.entry(partition.topic).or_insert(time);
-        *latest = time.max(*latest);
-    }
-    unread.retain(|row| newest.get(row.name).is_some_and(|it| *it < since_ms));
-    if !unread.is_empty() {
-        let listing = clients::Listing::load(admin).await?;
-        unread.retain(|row| {
-            listing.unanswered.is_empty() && listing.of_topic(row.name).next().is_none()
-        });
-    }
-    Ok(unread)
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Response> {

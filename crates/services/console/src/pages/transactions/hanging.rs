@@ -41,7 +41,7 @@ impl From<SearchError> for Error {
 }
 
 pub(super) async fn search(visit: Visit) -> Result<Response> {
-    let minutes = visit.query.optional("minutes")?.unwrap_or(DEFAULT_MINUTES);
+    let minutes = visit.query.number("minutes", 0)?.unwrap_or(DEFAULT_MINUTES);
     let mut search = HangingSearch::default();
     search.topic = visit.query.get("topic").map(str::to_owned);
     search.max_timeout = Duration::from_mins(minutes.into());
@@ -64,7 +64,8 @@ pub(super) async fn search(visit: Visit) -> Result<Response> {
 }
 
 pub(super) async fn abort(visit: Visit, form: Fields) -> Result<Response> {
-    let (producer_id, offset): (i64, i64) = (form.required("producer")?, form.required("offset")?);
+    let producer_id: i64 = form.required("producer")?;
+    let offset: i64 = form.required("offset")?;
     let mut search = HangingSearch::default();
     search.topic = Some(form.required("topic")?);
     search.partition = Some(form.required("partition")?);
