@@ -57,6 +57,11 @@ compare_schemas() {
   cargo test --workspace --test codegen -- --ignored
 }
 
+browser() {
+  debian_install krb5-kdc krb5-admin-server
+  cargo xtask console
+}
+
 interop() {
   case $1 in
     full-*) debian_install e2fsprogs xfsprogs btrfs-progs ;;
@@ -210,7 +215,7 @@ step properties 30 test_properties
 step searches 30 with_shells env OTTLA_TEST_ALL_CASES=1 cargo test --workspace --test linking --test tools --test backup_model --no-fail-fast
 step benchmarks 15 cargo test --workspace --features ottla-benches/embedded --lib on_an_embedded_broker
 step link-model 30 env OTTLA_HISTORIES="$SEED..$((SEED + 60))" cargo test --workspace --test linking generated -- --nocapture
-step browser 30 cargo xtask console
+step browser 45 browser
 needs=build-fuzzers
 for file in fuzz/layers/*/*.rs; do
   target=$(basename "$file" .rs)

@@ -9,8 +9,10 @@ import subprocess
 import time
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack
+from html.parser import HTMLParser
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlencode
 
 from playwright.sync_api import APIResponse, Browser, ConsoleMessage, Page, Route
 
@@ -93,6 +95,10 @@ class Cluster:
         reset = ["--reset-offsets", "--topic", topic, "--to-offset", str(offset), "--new-group", "--execute"]
         self.run("consumer-groups", "--group", group, *reset)
 
+    def recreate_topic(self, name: str, partitions: int = 1) -> None:
+        self.run("topics", "--delete", "--topic", name)
+        self.create_topic(name, partitions)
+
     def add_user(self, name: str) -> None:
         """Creates a SCRAM user without rights."""
         self.passwords[name] = f"{name}-secret"
@@ -134,7 +140,7 @@ class Visitor:
 
     def __init__(self, browser: Browser, console: Console, **options: Any) -> None:
         self.faults: list[str] = []
-        options.setdefault("viewport", {"width": 1360, "height": 860})
+        options.setdefault("viewport", {"width": 1280, "height": 860})
         self.context = browser.new_context(base_url=console.url, **options)
         self.context.set_default_timeout(PATIENCE * 1000)
         self.context.route(re.compile(f"^(?!{re.escape(console.url)}/)"), self.refuse)
@@ -161,19 +167,73 @@ def log_in(page: Page, user: str, password: str) -> None:
         page.get_by_role("button", name="Log in").click()
 
 
-def post(page: Page, path: str, **fields: str) -> APIResponse:
-    """Posts a confirmed change without its form, with the session and the CSRF token of the console's `page`."""
+class Confirmation(HTMLParser):
+    """The hidden fields of the form that confirms a preview."""
+
+    def __init__(self, html: str) -> None:
+        super().__init__()
+        self.fields: list[tuple[str, str]] = []
+        self.is_inside = False
+        self.feed(html)
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        attributes = {name: value or "" for name, value in attrs}
+        if tag == "form":
+            self.is_inside = attributes.get("id") == "confirmation"
+        elif tag == "input" and self.is_inside and attributes.get("type") == "hidden":
+            self.fields.append((attributes["name"], attributes["value"]))
+
+
+def preview(page: Page, path: str, **fields: str) -> APIResponse:
+    """Posts the fields of a form without its page, with the session and the CSRF token of the console's `page`."""
     token = page.locator("meta[name=csrf]").get_attribute("content") or ""
-    return page.request.post(path, form={"csrf": token, "confirmed": "yes", **fields}, max_redirects=0)
+    return page.request.post(path, form={"csrf": token, **fields}, max_redirects=0)
+
+
+def post_confirmation(page: Page, path: str, previewed: APIResponse, phrase: str = "") -> APIResponse:
+    body = urlencode([*Confirmation(previewed.text()).fields, ("phrase", phrase)])
+    return page.request.post(path, data=body, headers={"content-type": "application/x-www-form-urlencoded"}, max_redirects=0)
+
+
+def post(page: Page, path: str, **fields: str) -> APIResponse:
+    """Like `preview`, and confirms the preview if there is one."""
+    answer = preview(page, path, **fields)
+    return post_confirmation(page, path, answer, fields.get("phrase", "")) if 'id="confirm"' in answer.text() else answer
+
+
+def submit_form(page: Page, path: str, **fields: str) -> None:
+    """Lets the browser post `fields` from `page`, as a form of that page would."""
+    script = """([action, fields]) => {
+        const form = Object.assign(document.createElement("form"), { method: "post", action });
+        const csrf = document.querySelector("meta[name=csrf]").content;
+        for (const [name, value] of Object.entries({ csrf, ...fields }))
+            form.append(Object.assign(document.createElement("input"), { type: "hidden", name, value }));
+        document.body.append(form);
+        HTMLFormElement.prototype.submit.call(form);
+    }"""
+    with page.expect_navigation():
+        page.evaluate(script, [path, fields])
 
 
 def confirm(page: Page, phrase: str | None = None) -> str:
     """Confirms the preview that `page` shows, and returns the text of the result, with its command line."""
     if phrase is not None:
         page.locator("input[name=phrase]").fill(phrase)
-    page.locator("#confirm").click()
+    with page.expect_navigation():
+        page.locator("#confirm").click()
     result = page.locator("#receipt, [role=alert]").first
     assert result.get_attribute("id") == "receipt", result.inner_text()
+    return result.inner_text()
+
+
+def confirm_outdated(page: Page, phrase: str | None = None) -> str:
+    """Confirms a preview whose subject has changed, and returns the error, which must come in place of a result."""
+    if phrase is not None:
+        page.locator("input[name=phrase]").fill(phrase)
+    with page.expect_navigation():
+        page.locator("#confirm").click()
+    result = page.locator("#receipt, [role=alert]").first
+    assert result.get_attribute("id") != "receipt", result.inner_text()
     return result.inner_text()
 
 

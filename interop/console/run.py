@@ -40,6 +40,8 @@ def install_chromium() -> None:
 def main() -> int:
     install_chromium()
     pytest = [str(install_packages()), "-B", "-m", "pytest", "-p", "no:cacheprovider", "--quiet"]
+    # Some tests start Apache Kafka or a KDC with the modules in `lab`.
+    pytest += ["-o", f"pythonpath={Path(__file__).resolve().parents[1]}"]
     return subprocess.run([*pytest, str(Path(__file__).parent), *sys.argv[1:]], check=False).returncode
 
 

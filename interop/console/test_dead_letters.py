@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable
 
 import pytest
-from harness import Cluster, Console, confirm, eventually, overflows
+from harness import Cluster, Console, confirm, confirm_outdated, eventually, overflows
 from playwright.sync_api import Page, expect
 from staged_clients import AWKWARD, reload_until
 
@@ -83,9 +84,7 @@ def test_letters_are_listed_and_sent_back(
     preview_all(page, "dlq.jobs")
     expect(page.locator("#confirm")).to_have_text("Send 3 records")
     delete_records(cluster, "jobs", 2)
-    page.locator("#confirm").click()
-    expect(page.get_by_role("alert")).to_contain_text("The records differ from the preview")
-    page.get_by_role("button", name="Preview").click()
+    assert "the records have changed" in confirm_outdated(page)
     preview = page.locator("#confirmation")
     expect(preview).to_contain_text("Every group that reads the destination gets these records again")
     expect(preview).to_contain_text("Left out: 1 letter without a copy")
@@ -93,6 +92,43 @@ def test_letters_are_listed_and_sent_back(
     screenshot(page, "dead-letters-preview")
     assert "Sent 2 records" in confirm(page)
     assert records(page, "jobs") == [("original", 1), ("copied", 0), ("original", 1)]
+
+
+@pytest.mark.parametrize("copies", ["false", "true"])
+def test_a_letter_never_stands_for_a_record_of_the_repartitioned_topic(
+    letters_console: Console, visit: Callable[..., Page], screenshot: Screenshot, copies: str
+) -> None:
+    cluster, page = letters_console.cluster, visit(letters_console, "admin")
+    topic, letters = f"tasks-{copies}", f"dlq.tasks-{copies}"
+    cluster.create_topic(topic)
+    cluster.create_topic(letters, 1, ENABLED)
+    settings = [f"errors.deadletterqueue.topic.name={letters}", f"errors.deadletterqueue.copy.record.enable={copies}"]
+    configure(cluster, topic, "share.auto.offset.reset=earliest", *settings)
+    consume = ["console-share-consumer", "--topic", topic, "--group", topic, "--max-messages"]
+    cluster.produce(topic, [("alice", "FAILED")])
+    cluster.run(*consume, "1", "--reject")
+    cluster.produce(topic, [(f"customer-{n}", f"done-{n}") for n in range(19)])
+    cluster.run(*consume, "19")
+    page.goto(f"/topics/{letters}/records/dead-letters")
+    reload_until(page, page.locator("#letters tbody tr"))
+    cluster.run("topics", "--repartition", "--topic", topic, "--partitions", "4", "--execute")
+    finished = cluster.run("topics", "--repartition", "--topic", topic, "--finish", "--execute")
+
+    page.locator("#letters").get_by_role("link", name=topic).first.click()
+    expect(page.locator("#failure")).to_contain_text("a former topic of this name")
+    preview_all(page, letters)
+    if copies == "false":
+        expect(page.get_by_role("alert")).to_contain_text("whose topic has been repartitioned")
+        screenshot(page, "dead-letters-replaced")
+        [former] = re.findall(rf"deleted topic ({topic}:[\w-]+)", finished)
+        cluster.run("topics", "--undelete", "--topic", former, "--as", "tasks-former", "--execute")
+        page.get_by_label("Former topic").fill("tasks-former")
+        page.get_by_role("button", name="Preview").click()
+    content = "Copy, no headers" if copies == "true" else "Original record"
+    expect(page.locator("#confirmation tbody td")).to_have_text(["0:0", "alice", "FAILED", f"{topic}, partition 1", content])
+    assert "Sent 1 record" in confirm(page)
+    found = [json.loads(it) for it in cluster.run("search", topic, "--key", "alice").splitlines()]
+    assert [(it["partition"], it["value"]) for it in found] == [(1, "FAILED")] * 2
 
 
 def test_forged_letters_get_only_the_rights_of_the_visitor(

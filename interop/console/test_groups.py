@@ -114,8 +114,8 @@ def test_members_of_every_kind_of_group(page: Page, cluster: Cluster, screenshot
         page.goto("/groups/kind-consumer/reset")
         expect(page.locator("#activity")).to_contain_text("1 active member")
         page.get_by_role("button", name="Preview").click()
-        page.locator("#confirm").click()
         expect(page.get_by_role("alert")).to_contain_text("Stop the consumers first")
+        expect(page.locator("#confirm")).to_have_count(0)
         refused = post(page, "/groups/kind-consumer/delete", phrase="kind-consumer")
         assert refused.status == 422 and "Stop the consumers first" in refused.text()
 
@@ -163,7 +163,6 @@ def test_each_reset_does_what_its_command_does(page: Page, cluster: Cluster, scr
     bad: list[dict[str, str]] = [
         {"to": "shift", "shift": "x"},
         {"to": "latest", "topic": "replay", "partition": "9"},
-        {"to": "latest"},
     ]
     for fields in bad:
         assert post(page, "/groups/replay/reset", **fields).status == 400, fields
@@ -204,10 +203,8 @@ def test_skipping_a_poisonous_record(page: Page, cluster: Cluster, screenshot: S
     expect(page.locator("main")).to_contain_text("value 5")
     expect(page.locator("main")).not_to_contain_text("value 4")
     page.go_back()
-    page.get_by_role("link", name="Skip it").click()
-    expect(page.locator("input[name=offset]")).to_have_value("6")
-    screenshot(page, "reset")
-    page.get_by_role("button", name="Preview").click()
+    page.get_by_role("button", name="Skip it").click()
+    screenshot(page, "skip")
     expect(page.locator("#confirmation tbody td")).to_have_text(["poisoned-0", "5", "6", "Skips 1"])
     confirm(page)
     assert offsets(cluster, "poisoned") == {0: 6}

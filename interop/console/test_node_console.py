@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable
 
 import pytest
-from harness import Cluster, Console, confirm, eventually, post
+from harness import Cluster, Console, confirm, eventually, post, preview
 from playwright.sync_api import Page, expect
 
 Screenshot = Callable[[Page, str], None]
@@ -56,7 +56,7 @@ def test_the_nodes_user_needs_its_name(visit: Callable[..., Page], own: OwnConso
 
 def test_acls_that_lock_the_node_out(visit: Callable[..., Page], own: OwnConsole, screenshot: Screenshot) -> None:
     page = visit(own, "admin")
-    assert "node 1 is not affected" in post(page, "/security/acls/grant", confirmed="", **DENY_ALL).text()
+    assert "node 1 is not affected" in preview(page, "/security/acls/grant", **DENY_ALL).text()
     page.close()
     for user in ("node", "CN=ottla-node"):
         own.cluster.allow(user, "All", "--cluster")
@@ -77,8 +77,8 @@ def test_a_standalone_console_says_what_it_cannot_know(visit: Callable[..., Page
     page = visit(secure_console, "admin")
     for response in (
         page.request.get("/security/users/edit?user=node"),
-        post(page, "/security/users/delete?user=node", confirmed=""),
-        post(page, "/security/acls/grant", confirmed="", **DENY_ALL),
+        preview(page, "/security/users/delete?user=node"),
+        preview(page, "/security/acls/grant", **DENY_ALL),
     ):
         assert re.search("Not checked.*does not know", response.text())
 

@@ -7,15 +7,15 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from harness import Cluster, Console, confirm, eventually, post, run
+from harness import Cluster, Console, confirm, eventually, post, preview, run
 from playwright.sync_api import Page, expect
 from raw_records import write
 
 Screenshot = Callable[[Page, str], None]
 
 
-def preview(page: Page, path: str, **fields: str) -> str:
-    return post(page, path, confirmed="", **fields).text()
+def previewed(page: Page, path: str, **fields: str) -> str:
+    return preview(page, path, **fields).text()
 
 
 def test_a_new_topic_shows_its_defaults(page: Page, cluster: Cluster, screenshot: Screenshot) -> None:
@@ -26,17 +26,16 @@ def test_a_new_topic_shows_its_defaults(page: Page, cluster: Cluster, screenshot
     expect(page.locator("#confirmation")).not_to_contain_text("With one replica")
     screenshot(page, "preview-create")
     assert "by-default" not in cluster.topics()
-    assert "With one replica" in preview(page, "/create-topic", name="x", **{"replication-factor": "1"})
+    assert "With one replica" in previewed(page, "/create-topic", name="x", **{"replication-factor": "1"})
     for fields in ({"name": "orders"}, {"name": "x", "replication-factor": "9"}, {"name": "x", "settings": "a=b"}):
-        text = preview(page, "/create-topic", **fields)
-        assert "The cluster refused" in text and 'id="confirm"' not in text
+        assert preview(page, "/create-topic", **fields).status == 422
 
 
 def test_hidden_defaults_are_not_checked(visit: Callable[..., Page], secure_console: Console) -> None:
     secure_console.cluster.add_user("maker")
     secure_console.cluster.allow("maker", "Create", "--topic", "blind")
     page = visit(secure_console, "maker")
-    eventually(lambda: "does not reveal its defaults" in preview(page, "/create-topic", name="blind"))
+    eventually(lambda: "does not reveal its defaults" in previewed(page, "/create-topic", name="blind"))
 
 
 @pytest.mark.parametrize(
@@ -57,8 +56,8 @@ def test_a_warning_is_true(
     name, value = setting.split("=")
     topic = f"{name}-{value}"
     page.goto("/create-topic")
-    assert warning in preview(page, "/create-topic", name=topic, settings=setting, **{"replication-factor": "3"})
-    assert warning in preview(page, "/topics/payments/settings", name=name, value=value)
+    assert warning in previewed(page, "/create-topic", name=topic, settings=setting, **{"replication-factor": "3"})
+    assert warning in previewed(page, "/topics/payments/settings", name=name, value=value)
     assert setting not in cluster.run("topics", "--describe", "--topic", "payments")
     cluster.create_topic(topic, 1, setting)
     eventually(lambda: write(cluster, topic, **record) == error)
@@ -70,9 +69,9 @@ def test_defaults_of_brokers_are_checked(
     cluster = start_cluster(1)
     page = visit(start_console(cluster))
     page.goto("/brokers/1")
-    assert "Every write is refused" in preview(page, "/brokers/1", name="message.max.bytes", value="10")
+    assert "Every write is refused" in previewed(page, "/brokers/1", name="message.max.bytes", value="10")
     cluster.run("configs", "--alter", "--broker-defaults", "--add-config", "log.cleanup.policy=compact")
-    eventually(lambda: "without a key" in preview(page, "/create-topic", name="heir"))
+    eventually(lambda: "without a key" in previewed(page, "/create-topic", name="heir"))
 
 
 def test_refused_settings_have_no_edit_link(page: Page, screenshot: Screenshot) -> None:
@@ -88,7 +87,7 @@ def test_refused_settings_have_no_edit_link(page: Page, screenshot: Screenshot) 
         row = page.locator("#settings tr").filter(has=page.get_by_text(name, exact=True))
         expect(row.locator("em")).to_contain_text("only")
         expect(row.get_by_role("link").or_(page.locator("#edit"))).to_have_count(0)
-        assert "The cluster refused" in preview(page, path, name=name, value=value), name
+        assert preview(page, path, name=name, value=value).status == 422, name
     screenshot(page, "settings-refused")
 
 

@@ -267,8 +267,7 @@ def test_bad_input_writes_nothing_and_creates_no_topic(page: Page, cluster: Clus
     bad: list[dict[str, str]] = [{"value_encoding": "hex"}, {"partition": "1"}, {"headers": "a=\\"}]
     bad += [{"key": "a\r\n"}, {"headers": "source: web"}]
     for fields in bad:
-        response = post(page, path, value="kept text", **fields)
-        assert response.status == 400 and "kept text" in response.text()
+        assert post(page, path, value="text", **fields).status == 400
     assert post(page, path, topic="records-missing").status == 404
     assert page.request.get("/topics/records-missing/records").status == 404
     assert "records-missing" not in cluster.topics()
@@ -330,9 +329,9 @@ def test_skipping_a_record_leads_to_the_offset_reset(page: Page, screenshot: Scr
     follow(page, "Skip this record")
     row = page.get_by_role("row").filter(has=page.get_by_role("link", name="billing", exact=True))
     expect(row).to_contain_text("Skips only this record")
-    link = row.get_by_role("link", name="Skip")
-    expect(link).to_have_attribute("href", "/groups/billing/reset?topic=orders&partition=2&offset=11&at=10")
     screenshot(page, "records-skip")
+    row.get_by_role("button", name="Skip").click()
+    expect(page.locator("#confirmation tbody td")).to_have_text(["orders-2", "10", "11", "Skips 1"])
 
 
 def test_records_are_exported_and_a_short_file_says_so(page: Page, cluster: Cluster, screenshot: Screenshot) -> None:

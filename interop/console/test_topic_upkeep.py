@@ -7,7 +7,7 @@ import shlex
 from collections.abc import Callable
 
 import pytest
-from harness import Cluster, Console, confirm, eventually, post
+from harness import Cluster, Console, confirm, eventually, post, preview
 from playwright.sync_api import Page, expect
 from raw_records import write
 from staged_clients import reload_until, running, shown_commands
@@ -53,16 +53,15 @@ def test_settings_have_choices_and_descriptions(page: Page, screenshot: Screensh
 def test_idle_topics_are_deleted_together(page: Page, cluster: Cluster, screenshot: Screenshot) -> None:
     for topic in ("stale.a", "stale.b", "stale-new"):
         cluster.create_topic(topic, 1, "retention.ms=-1")
-    for topic in ("stale.a", "stale.b"):
         assert write(cluster, topic, age_s=10 * 86_400) == 0
+    # A topic that was just written is in use, however old its records are.
     page.goto("/unused?q=stale")
+    expect(page.get_by_role("heading", name="Nothing unused was found")).to_be_visible()
+    assert "stale" not in cluster.run("topics", "--list", "--unused", "7d")
+    page.goto("/unused?q=stale.&days=0")
     reload_until(page, page.locator("#unused tbody tr"), 2)
-    expect(page.locator("#unused")).to_contain_text("New copy of old records")
-    expect(page.locator("#unused :checked")).to_have_count(0)
     page.get_by_label("Select all").click()
-    expect(page.locator("#unused :checked")).to_have_count(0)
-    for topic in ("stale.a", "stale.b"):
-        page.get_by_label(f"Select {topic}").check()
+    expect(page.locator("#unused tbody :checked")).to_have_count(2)
     screenshot(page, "unused-idle")
     page.get_by_role("button", name="Delete selected").click()
     expect(page.locator("#confirmation")).to_contain_text(re.compile("Not checked.*jobs that run less often"))
@@ -77,14 +76,14 @@ def test_use_since_the_listing_stops_a_deletion(page: Page, cluster: Cluster, ev
     topic = f"revived-{event}"
     cluster.create_topic(topic, 1, "retention.ms=-1")
     assert write(cluster, topic, age_s=10 * 86_400) == 0
-    page.goto(f"/unused?q={topic}")
+    page.goto(f"/unused?q={topic}&days=0")
     reload_until(page, page.get_by_label(f"Select {topic}"))
     listed = page.get_by_label(f"Select {topic}").input_value()
-    assert post(page, "/unused/delete", topic=listed, phrase="wrong").status == 400
+    assert post(page, "/unused/delete", days="0", topic=listed, phrase="wrong").status == 400
 
     def check_refusal(reason: str) -> None:
-        eventually(lambda: reason in post(page, "/unused/delete", topic=listed, confirmed="").text())
-        assert post(page, "/unused/delete", topic=listed, phrase=topic).status == 400
+        eventually(lambda: reason in preview(page, "/unused/delete", days="0", topic=listed).text())
+        assert post(page, "/unused/delete", days="0", topic=listed, phrase=topic).status == 400
 
     if event == "written":
         cluster.produce(topic, [("k", "v")])
