@@ -41,6 +41,13 @@ pub struct Connector {
 }
 
 impl Connector {
+    /// The SASL login of the connections, if they have one.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn sasl(&self) -> Option<&sasl::Client> {
+        self.security.sasl.as_ref()
+    }
+
     /// Uses TLS. The stores are read now.
     ///
     /// # Errors

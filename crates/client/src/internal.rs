@@ -46,6 +46,6 @@ pub mod scrub {
 
 pub mod throttles {
     pub use crate::admin::partitions::throttles::{
-        Changes, RATE_KEYS, REPLICA_KEYS, list_entry, senders_and_receivers,
+        Changes, LOG_DIR_RATE_KEY, RATE_KEYS, REPLICA_KEYS, list_entry, senders_and_receivers,
     };
 }

@@ -26,6 +26,7 @@ use ottla_protocol::{
     },
 };
 
+use super::acls::AclOperation;
 use crate::{Admin, BrokerNode, ClientError, ClusterMetadata, Reply, cluster::Topics};
 
 pub use features::{FeatureLevels, FeatureUpdate, Features, UpdateKind};
@@ -44,6 +45,26 @@ pub struct ClusterDescription {
 }
 
 impl Admin {
+    /// The `wanted` rights that the user lacks on the cluster. Brokers reveal none to a user without Describe.
+    #[doc(hidden)]
+    pub async fn missing_cluster_rights(
+        &self,
+        wanted: &[AclOperation],
+    ) -> Result<Vec<AclOperation>, ClientError> {
+        let request = DescribeClusterRequest {
+            include_cluster_authorized_operations: true,
+            ..DescribeClusterRequest::default()
+        };
+        let read = |reply: &Reply| {
+            let response = reply.decode(DescribeClusterResponse::decode)?;
+            ClientError::check(response.error_code, response.error_message.as_deref())?;
+            Ok(response.cluster_authorized_operations)
+        };
+        let bits: i32 = self.call_node(None, "listNodes", request, read).await?;
+        let missing = wanted.iter().filter(|it| bits & (1 << it.0) == 0);
+        Ok(missing.copied().collect())
+    }
+
     /// The id and the nodes of the cluster. Fenced brokers are listed only with `include_fenced`.
     ///
     /// # Errors

@@ -337,7 +337,9 @@ impl Admin {
         self.submit_configs(changes, false).await
     }
 
-    async fn submit_configs(
+    /// Like [`Admin::alter_each_config`]. With `validate_only`, nothing changes.
+    #[doc(hidden)]
+    pub async fn submit_configs(
         &self,
         changes: &BTreeMap<ConfigResource, Vec<AlterConfig>>,
         validate_only: bool,

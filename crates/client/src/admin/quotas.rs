@@ -146,6 +146,17 @@ impl Admin {
         entity: &QuotaEntity,
         changes: &[(&str, Option<f64>)],
     ) -> Result<(), ClientError> {
+        self.submit_quotas(entity, changes, false).await
+    }
+
+    /// Like [`Admin::alter_quotas`]. With `validate_only`, nothing changes.
+    #[doc(hidden)]
+    pub async fn submit_quotas(
+        &self,
+        entity: &QuotaEntity,
+        changes: &[(&str, Option<f64>)],
+        validate_only: bool,
+    ) -> Result<(), ClientError> {
         let names = entity.names.iter().map(|(kind, name)| alter::EntityData {
             entity_type: kind.name().into(),
             entity_name: name.clone().map(Into::into),
@@ -163,6 +174,7 @@ impl Admin {
                 ops: ops.collect(),
                 ..alter::EntryData::default()
             }],
+            validate_only,
             ..AlterClientQuotasRequest::default()
         };
         self.call_node(None, "alterClientQuotas", request, |reply| {

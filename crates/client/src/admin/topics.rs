@@ -178,11 +178,22 @@ impl Admin {
         &self,
         topics: &[NewTopic],
     ) -> Result<Vec<TopicResult>, ClientError> {
+        self.submit_topics(topics, false).await
+    }
+
+    /// Like [`Admin::create_topics`]. With `validate_only`, nothing changes.
+    #[doc(hidden)]
+    pub async fn submit_topics(
+        &self,
+        topics: &[NewTopic],
+        validate_only: bool,
+    ) -> Result<Vec<TopicResult>, ClientError> {
         let timeout_ms = self.timeout_ms();
         self.retry("createTopics", async |connection| {
             let request = CreateTopicsRequest {
                 topics: topics.iter().map(NewTopic::as_request).collect(),
                 timeout_ms,
+                validate_only,
                 ..CreateTopicsRequest::default()
             };
             let reply = connection.call(&request).await?;
@@ -242,11 +253,22 @@ impl Admin {
         &self,
         topics: &[NewPartitions],
     ) -> Result<Vec<TopicResult>, ClientError> {
+        self.submit_partitions(topics, false).await
+    }
+
+    /// Like [`Admin::create_partitions`]. With `validate_only`, nothing changes.
+    #[doc(hidden)]
+    pub async fn submit_partitions(
+        &self,
+        topics: &[NewPartitions],
+        validate_only: bool,
+    ) -> Result<Vec<TopicResult>, ClientError> {
         let timeout_ms = self.timeout_ms();
         self.retry("createPartitions", async |connection| {
             let request = CreatePartitionsRequest {
                 topics: topics.iter().map(partitions_of).collect(),
                 timeout_ms,
+                validate_only,
                 ..CreatePartitionsRequest::default()
             };
             let reply = connection.call(&request).await?;

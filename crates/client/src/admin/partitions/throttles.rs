@@ -25,7 +25,8 @@ pub const RATE_KEYS: [&str; 2] = [
     "follower.replication.throttled.rate",
 ];
 
-const LOG_DIR_RATE_KEY: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
+/// The broker key of the rate of moves between log directories.
+pub const LOG_DIR_RATE_KEY: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 
 /// Changes to the configurations of topics and brokers.
 pub type Changes = BTreeMap<ConfigResource, Vec<AlterConfig>>;
