@@ -3,6 +3,7 @@
 
 mod brokers;
 pub mod clients;
+pub mod cluster_file;
 pub mod deleted;
 pub mod records;
 pub mod repartition;
@@ -10,3 +11,4 @@ pub mod schemas;
 pub mod topic_use;
 pub mod units;
 pub mod user_names;
+pub mod users;

@@ -1,6 +1,20 @@
 //! The bodies of this crate's fuzz targets.
 
-use ottla_operations::records::{Filter, SearchKind, parse_time};
+use ottla_operations::{
+    cluster_file::ClusterFile,
+    records::{Filter, SearchKind, parse_time},
+};
+
+/// A file that can be read gives the same topics and rights after it is written and read again.
+pub(crate) fn cluster_file(data: &[u8]) {
+    let mut file = ClusterFile::default();
+    if file.read("file", &String::from_utf8_lossy(data)).is_ok() {
+        let text = file.to_yaml().expect("a state can be written");
+        let mut again = ClusterFile::default();
+        again.read("again", &text).expect("a written file is valid");
+        assert_eq!((again.topics, again.acls), (file.topics, file.acls));
+    }
+}
 
 /// The first line is a query, and also a time. The rest is the value of a record.
 pub(crate) fn json_query(data: &[u8]) {

@@ -10,6 +10,11 @@ mod fuzzed;
 mod replay;
 
 #[test]
+fn corpus_of_cluster_file() {
+    replay::replay("cluster_file", fuzzed::cluster_file);
+}
+
+#[test]
 fn corpus_of_json_query() {
     replay::replay("json_query", fuzzed::json_query);
 }
