@@ -3,6 +3,7 @@
 pub(crate) mod admin_tool;
 pub(crate) mod api_versions;
 pub(crate) mod bucket;
+pub(crate) mod cluster_state;
 pub(crate) mod connect;
 pub(crate) mod console;
 pub(crate) mod deletion;
@@ -14,6 +15,7 @@ pub(crate) mod input;
 pub(crate) mod json_input;
 pub(crate) mod local_addresses;
 pub(crate) mod new_topic;
+pub(crate) mod password;
 pub(crate) mod perf;
 pub(crate) mod random;
 pub(crate) mod registry;

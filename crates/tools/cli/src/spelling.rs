@@ -32,7 +32,8 @@ use crate::{
 pub use completion::complete_word;
 
 /// Other names of tools.
-const ALIASES: [(&str, &str); 7] = [
+const ALIASES: [(&str, &str); 9] = [
+    ("acl", "acls"),
     ("cluster-link", "cluster-links"),
     ("consumer-group", "consumer-groups"),
     ("group", "groups"),
@@ -40,6 +41,7 @@ const ALIASES: [(&str, &str); 7] = [
     ("share-group", "share-groups"),
     ("streams-group", "streams-groups"),
     ("topic", "topics"),
+    ("user", "users"),
 ];
 
 /// The tool and the arguments that `ottla TYPED ARGUMENTS` stands for. `local` is called only to find the kind of a group.
@@ -252,7 +254,8 @@ impl<'a> Line<'a> {
     fn in_options(&self) -> Result<Vec<String>, Slip> {
         self.check_operands()?;
         let is_short = self.verb.is_some() || !self.names().is_empty();
-        let Some(subject) = verbs::subject(self.tool).filter(|_| is_short) else {
+        let subject = verbs::subject(self.tool).or_else(|| self.verb.map(|_| "resource"));
+        let Some(subject) = subject.filter(|_| is_short) else {
             return Ok(self.words.clone());
         };
         let mut words = Vec::from_iter(self.verb.map(|it| format!("--{}", it.flag)));

@@ -1,6 +1,7 @@
 //! The tools, one module each, and the table of the names under which they can be called.
 
 mod acls;
+mod apply;
 mod backup;
 mod balance;
 pub mod broker_api_versions;
@@ -20,6 +21,7 @@ mod delete_records;
 mod drain;
 pub mod dump_log;
 mod e2e_latency;
+mod export;
 mod features;
 mod get_offsets;
 mod groups;
@@ -44,6 +46,7 @@ mod tiering;
 mod top;
 pub mod topics;
 mod transactions;
+mod users;
 mod verifiable_consumer;
 mod verifiable_producer;
 mod verifiable_share_consumer;
@@ -92,6 +95,8 @@ pub(crate) fn definition(name: &str) -> Option<&'static Definition> {
     definitions.find(|it| it.name == name)
 }
 
+pub use apply::{Setup, SetupError};
+
 /// Declares [`TOOLS`] and [`DEFINITIONS`] from one list.
 macro_rules! tools {
     ($($section:ident $name:literal $module:ident $about:literal,)*) => {
@@ -137,6 +142,8 @@ tools! {
     Cluster "why" why "name the cause of lag, of under-replicated partitions or of a denied request",
     Cluster "cluster" cluster "show the cluster id and the nodes, and unregister a broker",
     Cluster "profile" profile "store the address and credentials of a cluster under a name",
+    Cluster "export" export "print the topics, users, ACLs, quotas and settings as a file",
+    Cluster "apply" apply "give the cluster the topics, users, ACLs, quotas and settings of such a file",
     Cluster "balance" balance "even out disk use, traffic, replicas and leaders among the brokers",
     Cluster "drain" drain "move all replicas off a broker",
     Cluster "reassign-partitions" reassign_partitions "move replicas between brokers and log directories",
@@ -150,6 +157,7 @@ tools! {
     Cluster "features" features "show, upgrade and downgrade feature levels",
     Cluster "client-metrics" client_metrics "manage subscriptions to client metrics",
     Cluster "broker-api-versions" broker_api_versions "list the API versions that brokers support",
+    Security "users" users "create, list, describe and delete users, and change their passwords",
     Security "acls" acls "list, add and remove ACLs",
     Security "delegation-tokens" delegation_tokens "create, renew, expire and describe delegation tokens",
     Files "storage" storage "format, describe, recover or adopt log directories",

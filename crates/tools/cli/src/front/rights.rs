@@ -164,6 +164,30 @@ const RIGHTS: &[(&str, Actions)] = &[
         "metadata-quorum features",
         &[("describe", DESCRIBE_CLUSTER), ("", ALTER_CLUSTER)],
     ),
+    (
+        "export",
+        &[(
+            "",
+            "Describe and DescribeConfigs on the topics and groups, and on the cluster for users, ACLs and quotas",
+        )],
+    ),
+    (
+        "apply",
+        &[(
+            "",
+            "Describe and DescribeConfigs on the files' topics and groups, and the rights to change them. Users, ACLs, quotas and the brokers' defaults need the same on the cluster",
+        )],
+    ),
+    (
+        "users",
+        &[
+            (
+                "list describe",
+                "Describe and DescribeConfigs on the cluster",
+            ),
+            ("", "Alter and AlterConfigs on the cluster"),
+        ],
+    ),
     ("acls", &[("list", DESCRIBE_CLUSTER), ("", ALTER_CLUSTER)]),
     (
         "client-metrics",

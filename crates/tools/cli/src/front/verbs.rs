@@ -85,9 +85,26 @@ const OF_GROUPS: &[Verb] = &[
     ),
 ];
 
+const OF_ACLS: &[Verb] = &[
+    verb("list", Operand::None, "List the ACLs"),
+    Verb {
+        flag: "add",
+        ..verb("grant", Operand::None, "Add ACLs")
+    },
+    Verb {
+        flag: "remove",
+        ..verb(
+            "revoke",
+            Operand::None,
+            "Remove ACLs, or all of a --principal",
+        )
+    },
+];
+
 pub(crate) fn of(tool: &str) -> &'static [Verb] {
     match (tool, subject(tool)) {
         ("topics", _) => OF_TOPICS,
+        ("acls", _) => OF_ACLS,
         (_, Some("group")) => OF_GROUPS,
         _ => &[],
     }
@@ -104,11 +121,12 @@ pub(crate) fn subject(tool: &str) -> Option<&'static str> {
 /// Adds the verbs and the operand to the usage lines of `command`.
 pub(super) fn with_usage(command: Command) -> Command {
     let tool = command.get_name().to_owned();
-    let Some(name) = subject(&tool).map(str::to_uppercase) else {
-        return command;
-    };
+    let name = subject(&tool).map(str::to_uppercase).unwrap_or_default();
     if of(&tool).is_empty() {
-        return command.override_usage(format!("ottla {tool} {name} [OPTIONS]"));
+        return match name.is_empty() {
+            true => command,
+            false => command.override_usage(format!("ottla {tool} {name} [OPTIONS]")),
+        };
     }
     let mut lines = vec![format!("ottla {tool} [COMMAND] [OPTIONS]\n\nCommands:")];
     lines.extend(of(&tool).iter().map(|verb| {

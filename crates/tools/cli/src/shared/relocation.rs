@@ -14,7 +14,7 @@ use ottla_advisor::balance::{BalanceError, Balancer, Goal, Plan, Run};
 use ottla_client::Admin;
 use ottla_types::text::{counted, shell_word};
 use serde_json::json;
-use watch::Watch;
+pub(crate) use watch::Watch;
 
 use crate::{
     io::Io,

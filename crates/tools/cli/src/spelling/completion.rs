@@ -90,7 +90,10 @@ fn wanted(tool: &str, words: &[String], typed: &str) -> Option<Wanted> {
     if options_of(tool).is_empty() {
         return positional(&command, words).filter(|_| !typed.starts_with('-'));
     }
-    let subject = verbs::subject(tool)?;
+    let subject = verbs::subject(tool);
+    if subject.is_none() && verbs::of(tool).is_empty() {
+        return None;
+    }
     if accepted_options(tool)
         .any(|it| Some(it.name) == option && matches!(it.takes, Takes::Value(..)))
     {
@@ -110,7 +113,7 @@ fn wanted(tool: &str, words: &[String], typed: &str) -> Option<Wanted> {
         .verb
         .map_or(verbs.is_empty(), |it| it.operand == Operand::Existing);
     (takes_name && line.names().is_empty()).then_some(match subject {
-        "topic" => Wanted::Topic,
+        Some("topic") => Wanted::Topic,
         _ => Wanted::Group,
     })
 }

@@ -1,5 +1,6 @@
 //! `kafka-acls`: lists, adds and removes ACLs.
 
+mod describe;
 mod options;
 mod selection;
 mod slips;
@@ -13,10 +14,10 @@ use std::{
 
 use ottla_client::{
     Admin,
-    admin::acls::{AclFilter, PatternType},
+    admin::acls::{Acl, AclFilter, PatternType},
 };
-use ottla_types::text::Escaped;
-use serde_json::json;
+use ottla_operations::users;
+use ottla_types::text::{Escaped, counted};
 
 use crate::{
     args::{
@@ -32,8 +33,10 @@ use crate::{
     },
     shared::{connect, runtime, tool_error::ToolError},
 };
+pub(super) use describe::{document, in_words};
 use options::USAGE;
 use selection::{Acls, Entry, Pattern, by_resource};
+pub(super) use slips::{FILE_ADVICE, mistake};
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 
@@ -75,6 +78,8 @@ async fn execute(parsed: &Parsed, input: Box<dyn Read + Send>, io: &Io) -> Resul
     format.require_text("--list")?;
     if parsed.has("add") {
         add(&admin, parsed, io).await
+    } else if parsed.has("principal") {
+        remove_all_of(&admin, parsed, BufReader::new(input), io).await
     } else {
         remove(&admin, parsed, BufReader::new(input), io).await
     }
@@ -173,6 +178,73 @@ async fn remove(
     Ok(())
 }
 
+/// Removes all ACLs of the principals, on the given resources or else on all.
+async fn remove_all_of(
+    admin: &Admin,
+    parsed: &Parsed,
+    answers: Answers,
+    io: &Io,
+) -> Result<(), ToolError> {
+    let existing = selected_acls(admin, parsed).await?;
+    let mut acls = Vec::new();
+    let mut lines = String::new();
+    for principal in BTreeSet::from_iter(principals(parsed, "principal", &io.err)?) {
+        let own = Vec::from_iter(
+            existing
+                .iter()
+                .filter(|it| it.principal == principal.as_str())
+                .cloned(),
+        );
+        if own.is_empty() {
+            principal::check(principal.as_str())?;
+            if !parsed.has("if-exists") {
+                return Err(ToolError::terse(format!(
+                    "No ACL of {} matches, so nothing was removed. Add --if-exists to accept that.",
+                    Escaped(&principal)
+                )));
+            }
+        }
+        lines.extend(
+            in_words(&own)
+                .iter()
+                .map(|it| format!("\n  {}: {it}", Escaped(&principal))),
+        );
+        acls.extend(own);
+    }
+    if acls.is_empty() {
+        return Ok(());
+    }
+    let count = counted(acls.len(), "ACL");
+    if !parsed.has("force") {
+        io.out.line(format_args!(
+            "This removes {count}:{lines}\nAre you sure? (y/n)"
+        ));
+        let (is_confirmed, _) = confirm(answers, io.interactive).await?;
+        if !is_confirmed {
+            return Ok(());
+        }
+        lines.clear();
+    }
+    users::revoke(admin, &acls).await?;
+    let colon = if lines.is_empty() { '.' } else { ':' };
+    io.out.line(format_args!("Removed {count}{colon}{lines}"));
+    Ok(())
+}
+
+/// The ACLs of the given resources, or else of all.
+async fn selected_acls(admin: &Admin, parsed: &Parsed) -> Result<Vec<Acl>, ToolError> {
+    let patterns = selection::patterns(parsed)?;
+    let mut filters = Vec::from_iter(patterns.iter().map(|it| it.filter(None)));
+    if filters.is_empty() {
+        filters.push(AclFilter::default());
+    }
+    let mut acls = BTreeSet::new();
+    for filter in &filters {
+        acls.extend(admin.describe_acls(filter).await?);
+    }
+    Ok(acls.into_iter().collect())
+}
+
 /// Fails unless each of `entries` matches an ACL of `pattern`. Without entries, the pattern must match one.
 ///
 /// `--if-exists` does not excuse a mistyped principal, since the ACL that was meant would stay.
@@ -224,20 +296,10 @@ async fn confirm(mut answers: Answers, is_interactive: bool) -> Result<(bool, An
 
 async fn list(admin: &Admin, parsed: &Parsed, format: Format, io: &Io) -> Result<(), ToolError> {
     let out = &io.out;
-    let mut filters: Vec<_> = selection::patterns(parsed)?
-        .iter()
-        .map(|it| it.filter(None))
-        .collect();
-    if filters.is_empty() {
-        filters.push(AclFilter::default());
-    }
     let mut principals = principals(parsed, "principal", &io.err)?;
     principals.sort();
     principals.dedup();
-    let mut acls = Vec::new();
-    for filter in &filters {
-        acls.extend(admin.describe_acls(filter).await?);
-    }
+    let mut acls = selected_acls(admin, parsed).await?;
     for principal in principals.iter().filter(|_| io.err.is_ottla()) {
         if acls.iter().all(|acl| acl.principal != principal.as_str()) {
             principal::check(principal.as_str())?;
@@ -247,20 +309,7 @@ async fn list(admin: &Admin, parsed: &Parsed, format: Format, io: &Io) -> Result
         acls.retain(|acl| {
             principals.is_empty() || principals.iter().any(|it| it.as_str() == acl.principal)
         });
-        acls.sort();
-        acls.dedup();
-        let documents = acls.iter().map(|acl| {
-            json!({
-                "resourceType": acl.resource_type.to_string(),
-                "resourceName": acl.resource_name,
-                "patternType": acl.pattern_type.to_string(),
-                "principal": acl.principal,
-                "host": acl.host,
-                "operation": acl.operation.to_string(),
-                "permissionType": acl.permission.to_string(),
-            })
-        });
-        output::json(out, &documents.collect());
+        output::json(out, &acls.iter().map(document).collect());
     } else if principals.is_empty() {
         print(&by_resource(acls), out);
     } else {

@@ -16,7 +16,7 @@ use crate::{
 const LINE_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
-pub(super) struct Watch<'a> {
+pub(crate) struct Watch<'a> {
     err: &'a Sink,
     /// The stream for lines about progress.
     lines: &'a Sink,
@@ -26,7 +26,7 @@ pub(super) struct Watch<'a> {
 }
 
 impl<'a> Watch<'a> {
-    pub(super) fn new(io: &'a Io, format: Format) -> Self {
+    pub(crate) fn new(io: &'a Io, format: Format) -> Self {
         Self {
             err: &io.err,
             lines: if format == Format::Text {
@@ -40,7 +40,7 @@ impl<'a> Watch<'a> {
         }
     }
 
-    pub(super) fn on(&mut self, event: Event) {
+    pub(crate) fn on(&mut self, event: Event) {
         let warning = match event {
             Event::Progress(progress) => return self.show(progress),
             Event::RateKept { broker, rate } => format!(
@@ -91,7 +91,7 @@ impl<'a> Watch<'a> {
     }
 
     /// Removes the bar.
-    pub(super) fn end(&mut self) {
+    pub(crate) fn end(&mut self) {
         self.last_line = None;
         if let Some(bar) = self.bar.take() {
             bar.finish_and_clear();

@@ -79,9 +79,18 @@ pub(super) fn check(parsed: &Parsed, io: &Io) -> Result<(), i32> {
             &io.err,
         )?;
     }
+    if has("principal") && has("remove") && io.err.is_ottla() {
+        let narrowing = [&entries[..], &["operation", "idempotent"]].concat();
+        return USAGE.exclude(parsed, "principal", &narrowing, &io.err);
+    }
     refuse(
         has("principal") && !has("list"),
-        "The --principal option is only available if --list is set",
+        match io.err.is_ottla() {
+            true => {
+                "--principal selects ACLs to list or remove. To add one, use --allow-principal or --deny-principal."
+            }
+            false => "The --principal option is only available if --list is set",
+        },
     )?;
     refuse(
         has("producer") && !has("topic"),

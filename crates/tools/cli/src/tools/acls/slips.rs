@@ -36,43 +36,75 @@ pub(super) fn check_new(acl: &Acl, is_ottla: bool) -> Result<(), Exception> {
     if !is_ottla && acl.permission != Permission::DENY {
         return Ok(());
     }
-    principal::check(&acl.principal)?;
+    mistake(acl, OPTION_ADVICE).map_or(Ok(()), |it| Err(Exception::illegal_argument(it)))
+}
+
+/// The ways to write a host, a topic and an id correctly.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::tools) struct Advice {
+    host: &'static str,
+    topic: &'static str,
+    id: &'static str,
+}
+
+const OPTION_ADVICE: Advice = Advice {
+    host: "Give one IP address with each option, or * for all.",
+    topic: "Give one name with each --topic, a prefix with --resource-pattern-type prefixed, or the literal name * for all topics.",
+    id: "Give one id with each option, without blanks around it, or a prefix with --resource-pattern-type prefixed.",
+};
+
+pub(in crate::tools) const FILE_ADVICE: Advice = Advice {
+    host: "Give one IP address, or leave `host` out.",
+    topic: FILE_NAMES,
+    id: FILE_NAMES,
+};
+
+const FILE_NAMES: &str = "Give one name in each entry. A prefix ends with * under `users`, and has `pattern: prefixed` under `acls`.";
+
+/// The reason why `acl` can match no request, if there is one.
+pub(in crate::tools) fn mistake(acl: &Acl, advice: Advice) -> Option<String> {
+    let of_principal = |text| principal::check(text).err().map(|it| it.text().to_owned());
+    if let Some(reason) = of_principal(&acl.principal) {
+        return Some(reason);
+    }
     let name = &*acl.resource_name;
     let is_wildcard = name == "*" && acl.pattern_type == PatternType::LITERAL;
     let is_topic_name = (name.bytes()).all(|it| it.is_ascii_alphanumeric() || b"._-".contains(&it));
     // A prefix length or the zone of an IPv6 address may follow.
     let address = acl.host.split(['/', '%']).next().unwrap_or_default();
     let is_address = address.parse::<IpAddr>().is_ok() && !acl.host.contains([',', ' ']);
-    let message = match acl.resource_type {
-        _ if acl.host != "*" && !is_address => format!(
-            "The host {} matches no client. Give one IP address with each option, or * for all.",
-            Quoted(&acl.host)
-        ),
+    Some(match acl.resource_type {
+        _ if acl.host != "*" && !is_address => {
+            format!(
+                "The host {} matches no client. {}",
+                Quoted(&acl.host),
+                advice.host
+            )
+        }
         _ if let Some(meant) = java_spelling(&acl.host) => format!(
             "The host {} matches no client, since brokers compare addresses as text. Write {meant} instead.",
             Quoted(&acl.host)
         ),
-        _ if is_wildcard => return Ok(()),
-        ResourceType::TOPIC if !is_topic_name => format!(
-            "The name {} matches no topic. Give one name with each --topic, a prefix with --resource-pattern-type \
-             prefixed, or the literal name * for all topics.",
-            Quoted(name)
-        ),
+        _ if is_wildcard => return None,
+        ResourceType::TOPIC if !is_topic_name => {
+            format!(
+                "The name {} matches no topic. {}",
+                Quoted(name),
+                advice.topic
+            )
+        }
         ResourceType::GROUP | ResourceType::TRANSACTIONAL_ID
             if name.contains(['*', ',']) || name.trim_matches(is_invisible) != name =>
         {
             format!(
-                "The name {} would match only an id with exactly these characters. Give one id with each option, without blanks \
-             around it, or a prefix with --resource-pattern-type prefixed.",
-                Quoted(name)
+                "The name {} would match only an id with exactly these characters. {}",
+                Quoted(name),
+                advice.id
             )
         }
-        ResourceType::USER if acl.pattern_type == PatternType::LITERAL => {
-            return principal::check(name);
-        }
-        _ => return Ok(()),
-    };
-    Err(Exception::illegal_argument(message))
+        ResourceType::USER if acl.pattern_type == PatternType::LITERAL => of_principal(name)?,
+        _ => return None,
+    })
 }
 
 /// The text that Java prints for the address `host`, if that differs from `host`.

@@ -157,13 +157,18 @@ fn bootstrap(
         };
         ToolError::from(Exception::illegal_argument(text))
     })?;
-    let credentials = matches.values("--add-scram");
+    let mut credentials = matches.values("--add-scram").to_vec();
+    if let Some(path) = matches.value("--add-scram-file") {
+        let text = crate::shared::input::read_text(path)?;
+        let lines = text.lines().map(str::trim).filter(|it| !it.is_empty());
+        credentials.extend(lines.map(str::to_owned));
+    }
     if !credentials.is_empty() && !version.has_scram() {
         return Err(ToolError::terse(
             "SCRAM is only supported in metadata.version 3.5-IV2 or later.",
         ));
     }
-    for record in scram::records(credentials, is_ottla)? {
+    for record in scram::records(&credentials, is_ottla)? {
         bootstrap.push(VersionedRecord::new(record, 0));
     }
     Ok(bootstrap)

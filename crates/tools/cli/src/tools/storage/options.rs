@@ -65,6 +65,10 @@ const FORMAT: &[Argument] = &[
     CONFIG,
     option("--cluster-id", "The cluster ID to use.").short("-t").required(),
     list("--add-scram", "A SCRAM_CREDENTIAL to add to the __cluster_metadata log e.g.\n'SCRAM-SHA-256=[name=alice,password=alice-secret]'\n'SCRAM-SHA-512=[name=alice,iterations=8192,salt=\"N3E=\",saltedpassword=\"YCE=\"]'").short("-S"),
+    Argument {
+        is_extension: true,
+        ..option("--add-scram-file", "A file with one SCRAM_CREDENTIAL on each line, which keeps passwords out of the process list.")
+    },
     flag("--ignore-formatted", "When this option is passed, the format command will skip over already formatted directories rather than failing.").short("-g"),
     option("--release-version", "The release version to use for the initial feature settings. The minimum is 3.3-IV3; the default is 4.3-IV0").short("-r"),
     list("--feature", "The setting to use for a specific feature, in feature=level format. For example: `kraft.version=1`.").short("-f"),

@@ -1,0 +1,126 @@
+//! Completes a plan with the checks that need further requests, and validates all of its changes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::{StreamExt as _, stream};
+use ottla_client::admin::acls::AclOperation;
+use ottla_operations::{cluster_file::Subject, deleted::DeletionPolicy};
+use ottla_types::text::{Escaped, joined};
+
+use super::{
+    Job,
+    change::{Action, Phase, Plan, obstacle},
+    lockout, losses, moves, passwords,
+    submit::{self, CONCURRENT_REQUESTS},
+};
+use crate::{java::exception::Exception, shared::cluster_state::is_denied};
+
+pub(super) async fn complete(job: &Job<'_>, plan: &mut Plan) -> Result<(), Exception> {
+    passwords::compare_by_login(job, plan).await?;
+    moves::check(job, plan).await?;
+    plan.changes.sort_by(|a, b| a.subject.cmp(&b.subject));
+    growth(job, plan).await;
+    collisions(job, plan);
+    deletions(job, plan).await?;
+    let mut obstacles = Vec::new();
+    for (phase, changes) in plan.phases() {
+        for (subject, error) in submit::validate(job.admin, phase, &changes).await? {
+            obstacles.push(obstacle(job.file, subject, Escaped(error)));
+        }
+    }
+    plan.obstacles.extend(obstacles);
+    let of_security = [
+        Phase::Grants,
+        Phase::Passwords,
+        Phase::Revocations,
+        Phase::DeleteCredentials,
+    ];
+    if plan
+        .changes
+        .iter()
+        .any(|it| of_security.contains(&it.action.phase()))
+    {
+        // The requests for ACLs and credentials have no `validate_only`.
+        if !job
+            .admin
+            .missing_cluster_rights(&[AclOperation::ALTER])
+            .await?
+            .is_empty()
+        {
+            (plan.obstacles).push("Changing users or ACLs needs Alter on the cluster.".to_owned());
+        }
+        lockout::check(job, plan).await?;
+    }
+    Ok(())
+}
+
+async fn growth(job: &Job<'_>, plan: &mut Plan) {
+    let checks = stream::iter(&mut plan.changes).map(async |change| {
+        if let (Subject::Topic(name), Action::AddPartitions { .. }) =
+            (&change.subject, &change.action)
+        {
+            change
+                .losses
+                .extend(losses::of_growth(job.admin, name).await);
+        }
+    });
+    checks
+        .buffer_unordered(CONCURRENT_REQUESTS)
+        .collect::<()>()
+        .await;
+}
+
+/// Refuses new topics whose names differ only in `.` and `_`. A controller sees that only once one of them exists.
+fn collisions(job: &Job<'_>, plan: &mut Plan) {
+    let mut names: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for change in &plan.changes {
+        if let (Subject::Topic(name), Action::CreateTopic(_)) = (&change.subject, &change.action) {
+            names
+                .entry(name.replace('.', "_"))
+                .or_default()
+                .insert(name.clone());
+        }
+    }
+    for mut alike in names.into_values() {
+        if let Some(last) = alike.pop_last().filter(|_| !alike.is_empty()) {
+            let others = Escaped(joined(alike));
+            let reason = format!("Its name collides with {others}, since . and _ count as equal.");
+            plan.refuse(job.file, &Subject::Topic(last), reason);
+        }
+    }
+}
+
+/// DeleteTopics has no `validate_only`, so this checks the right and the brokers' protection.
+async fn deletions(job: &Job<'_>, plan: &mut Plan) -> Result<(), Exception> {
+    let names =
+        Vec::from_iter(
+            plan.changes
+                .iter()
+                .filter_map(|it| match (&it.subject, &it.action) {
+                    (Subject::Topic(name), Action::DeleteTopic) => Some(name.clone()),
+                    _ => None,
+                }),
+        );
+    if names.is_empty() {
+        return Ok(());
+    }
+    let policy = match DeletionPolicy::load(job.admin).await {
+        Err(error) if is_denied(&error) => {
+            let note = "It is unchecked whether the brokers protect a topic from deletion, since you may not read their settings.";
+            plan.notes.push(note.to_owned());
+            None
+        }
+        policy => Some(policy?),
+    };
+    let rights =
+        stream::iter(&names).map(|name| job.admin.missing_rights(name, &[AclOperation::DELETE]));
+    let rights: Vec<_> = rights.buffered(CONCURRENT_REQUESTS).collect().await;
+    for (name, missing) in names.iter().zip(rights) {
+        let is_forbidden = !missing?.is_empty();
+        let denial = is_forbidden.then(|| "Deleting it needs Delete on the topic.".to_owned());
+        if let Some(reason) = denial.or_else(|| policy.as_ref()?.refusal(name)) {
+            plan.refuse(job.file, &Subject::Topic(name.clone()), reason);
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,174 @@
+//! Refuses a plan that would lock out its own user, or cut the nodes off from each other.
+
+use std::{
+    collections::BTreeSet,
+    net::{IpAddr, Ipv4Addr},
+};
+
+use ottla_client::{Admin, ClientError, ConfigResource};
+use ottla_operations::{
+    cluster_file::{Subject, operation_name},
+    users::{Indispensable, Login},
+};
+use ottla_security::{
+    Principal,
+    acl::{
+        Acl, AclIndex, AclOperation as Op, Action, Authorizer, CLUSTER_NAME, Client, ResourceType,
+    },
+};
+use ottla_types::text::Escaped;
+
+use super::{
+    Job,
+    change::{self, Plan},
+};
+use crate::{
+    java::exception::Exception,
+    shared::{cluster_state::is_denied, random::random_uuid},
+};
+
+const OPEN_BY_DEFAULT: &str = "allow.everyone.if.no.acl.found";
+
+/// The stand-in for all addresses that no ACL names.
+const OTHER_HOST: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
+
+const fn on_cluster(operation: Op) -> Action<'static> {
+    Action::new(operation, ResourceType::CLUSTER, CLUSTER_NAME)
+}
+
+pub(super) async fn check(job: &Job<'_>, plan: &mut Plan) -> Result<(), Exception> {
+    let logins = Indispensable::load(job.admin, &format!("ottla-apply-{}", random_uuid()?)).await?;
+    let mut after = plan.acls.clone();
+    let mut obstacles = Vec::new();
+    for change in &plan.changes {
+        match (&change.subject, &change.action) {
+            (_, change::Action::Grant(acls)) => after.extend(acls.iter().cloned()),
+            (_, change::Action::Revoke(acls)) => {
+                for acl in acls {
+                    after.remove(acl);
+                }
+            }
+            (Subject::User(name), _) if !change.losses.is_empty() => {
+                let own = "This would end your own login. Run it as another user, or use `ottla users password`.";
+                let own = logins.is_caller(name).then(|| own.to_owned());
+                let reason = logins.node_refusal(name).or(own);
+                obstacles.extend(reason.map(|it| change::obstacle(job.file, &change.subject, it)));
+            }
+            _ => {}
+        }
+    }
+    if after != plan.acls {
+        let edit = Edit::new(&plan.acls, &after, may_be_open(job.admin).await?);
+        obstacles.extend(edit.of_caller(job, logins.caller.as_ref()));
+        let needed = [on_cluster(Op::CLUSTER_ACTION)];
+        let of_nodes = logins.nodes.iter().find_map(|it| edit.loss(it, &needed));
+        obstacles.extend(
+            of_nodes.map(|it| format!("The plan would cut the nodes off from each other: {it}")),
+        );
+    }
+    plan.obstacles.extend(obstacles);
+    Ok(())
+}
+
+/// Whether a resource without ACLs may be open to everybody. A broker shows that the setting exists, but not its value.
+async fn may_be_open(admin: &Admin) -> Result<bool, ClientError> {
+    let brokers = admin.brokers().await?;
+    let first = Vec::from_iter(brokers.first().map(|it| ConfigResource::broker(it.id)));
+    match admin.describe_configs(&first).await {
+        Ok(described) => Ok(described
+            .iter()
+            .flat_map(|(_, entries)| entries)
+            .any(|it| it.name == OPEN_BY_DEFAULT && it.value.as_deref() != Some("false"))),
+        Err(error) if is_denied(&error) => Ok(false),
+        Err(error) => Err(error),
+    }
+}
+
+/// The ACLs before and after a plan. Super users are unknown, and lose nothing unless ACLs allow them too.
+struct Edit {
+    before: AclIndex,
+    after: AclIndex,
+    may_be_open: bool,
+    /// The addresses that make a difference.
+    hosts: BTreeSet<IpAddr>,
+}
+
+impl Edit {
+    fn new(before: &BTreeSet<Acl>, after: &BTreeSet<Acl>, may_be_open: bool) -> Self {
+        let index = |acls: &BTreeSet<Acl>| {
+            let mut index = AclIndex::default();
+            acls.iter().for_each(|it| index.insert(it.clone()));
+            index
+        };
+        let hosts = before.iter().chain(after);
+        let hosts = hosts.filter_map(|it| it.host.split('/').next()?.parse().ok());
+        Self {
+            before: index(before),
+            after: index(after),
+            may_be_open,
+            hosts: hosts.chain([OTHER_HOST]).collect(),
+        }
+    }
+
+    /// The obstacle if the caller loses a right without which the same files cannot be applied again.
+    fn of_caller(&self, job: &Job<'_>, caller: Option<&Login>) -> Option<String> {
+        let mut needed = Vec::from([Op::ALTER, Op::DESCRIBE, Op::DESCRIBE_CONFIGS].map(on_cluster));
+        let Some(caller) = caller else {
+            let of_cluster = self
+                .before
+                .iter()
+                .filter(|it| it.resource_type == ResourceType::CLUSTER);
+            let names = of_cluster
+                .map(|it| it.principal.clone())
+                .chain(["User:*".to_owned()]);
+            let mut logins = names.map(|principal| Login {
+                principal,
+                address: None,
+            });
+            let loss = logins.find_map(|it| self.loss(&it, &needed))?;
+            return Some(format!(
+                "The plan may lock you out, since this cluster does not reveal your principal: {loss} Or make this change with `ottla acls`."
+            ));
+        };
+        for name in job.file.topics.iter().flat_map(|it| it.keys()) {
+            needed.extend(
+                [Op::DESCRIBE, Op::DESCRIBE_CONFIGS]
+                    .map(|it| Action::new(it, ResourceType::TOPIC, name)),
+            );
+        }
+        for id in job.file.groups.iter().flat_map(|it| it.keys()) {
+            needed.push(Action::new(Op::DESCRIBE_CONFIGS, ResourceType::GROUP, id));
+        }
+        Some(format!(
+            "The plan would lock you out: {}",
+            self.loss(caller, &needed)?
+        ))
+    }
+
+    /// A sentence about the first of the `needed` rights that `login` loses.
+    fn loss(&self, login: &Login, needed: &[Action<'_>]) -> Option<String> {
+        let principal = Principal::parse(&login.principal)?;
+        let hosts = login
+            .address
+            .map_or_else(|| self.hosts.clone(), |it| BTreeSet::from([it]));
+        let lost = needed.iter().find(|action| {
+            // Whoever keeps Alter on the cluster can repair the rest, so only that decision assumes the worst.
+            let is_open = self.may_be_open && action.resource_type == ResourceType::CLUSTER;
+            let authorizer = Authorizer::new("", is_open);
+            let allows = |acls, host| {
+                authorizer
+                    .decide(acls, Client::new(&principal, host), **action)
+                    .is_allowed()
+            };
+            hosts
+                .iter()
+                .any(|it| allows(&self.before, *it) && !allows(&self.after, *it))
+        })?;
+        Some(format!(
+            "{} loses {} on {}. Grant that in the files.",
+            Escaped(&login.principal),
+            operation_name(lost.operation),
+            ottla_operations::cluster_file::resource_text(&lost.allowing(&principal))
+        ))
+    }
+}
