@@ -3,13 +3,15 @@
 use askama::Template;
 use axum::response::Response;
 use ottla_client::admin::credentials::{ScramChange, ScramMechanism};
-use ottla_operations::user_names;
+use ottla_operations::{
+    user_names,
+    users::{Account, ITERATIONS},
+};
 
 use super::lockout;
 use crate::{
     Peers,
     change::{Change, Done},
-    command::CommandLine,
     error::{Error, Result},
     form::Fields,
     format,
@@ -22,9 +24,6 @@ use crate::{
 const PATH: &str = "/security/users";
 
 const MECHANISMS: [ScramMechanism; 2] = [ScramMechanism::Sha512, ScramMechanism::Sha256];
-
-/// The iteration count of a new user. Brokers accept 4,096 to 16,384.
-const ITERATIONS: i32 = 8192;
 
 /// The most bytes of a name or a password.
 const MAX_LENGTH: usize = 1024;
@@ -165,14 +164,6 @@ fn password(form: &Fields) -> Result<&str> {
     Ok(password)
 }
 
-fn command(visit: &Visit, name: &str) -> CommandLine {
-    visit
-        .command("configs")
-        .arg("--alter")
-        .option("--entity-type", "users")
-        .option("--entity-name", name)
-}
-
 pub(super) async fn save(visit: Visit, form: Fields) -> Result<Response> {
     let visit = &visit;
     let password = password(&form)?;
@@ -208,14 +199,17 @@ pub(super) async fn save(visit: Visit, form: Fields) -> Result<Response> {
             format!("Created the user {name}."),
         )
     };
-    let mut change = Change::new(Section::Security, title(visit), PATH).fact("User", name);
+    let command = match (edited(visit), credentials.first()) {
+        (None, Some((mechanism, _))) => {
+            (visit.command("users create")).option("--mechanism", mechanism.mechanism_name())
+        }
+        _ => visit.command("users password"),
+    };
+    let change = Change::new(Section::Security, title(visit), PATH)
+        .fact("User", name)
+        .command(command.arg("--").arg(name));
     let mut updates = Vec::new();
     for (mechanism, iterations) in credentials {
-        let setting = format!(
-            "{}=[iterations={iterations},password=PASSWORD]",
-            mechanism.mechanism_name()
-        );
-        change = change.command(command(visit, name).option("--add-config", setting));
         updates.push((mechanism, ScramChange::set(mechanism, iterations, password)));
     }
     change
@@ -247,20 +241,36 @@ pub(super) async fn delete(visit: Visit, form: Fields) -> Result<Response> {
         None => change.unchecked(lockout::unknown_users(&visit)),
     };
     change = change.destructive(
-        "The user's password is no longer accepted. Ottla also closes the user's connections and removes its delegation tokens, \
-         which Apache Kafka does not. The user's ACLs and quotas stay.",
+        "The user's password, ACLs, quotas and delegation tokens are deleted. Ottla also closes the user's connections, which \
+         Apache Kafka does not.",
     );
     if visit.session.user.as_deref() == Some(name) {
         change = change.warning("You are logged in as this user.");
     }
-    let mut updates = Vec::new();
-    for (mechanism, _) in existing_credentials(&visit, name).await? {
-        change = change
-            .fact("Credential", mechanism.mechanism_name())
-            .command(command(&visit, name).option("--delete-config", mechanism.mechanism_name()));
-        updates.push((mechanism, ScramChange::delete(mechanism)));
+    let account = Account::all(visit.admin()).await?.remove(name);
+    let account =
+        account.ok_or_else(|| Error::not_found(format!("The user {name} does not exist.")))?;
+    for mechanism in &account.mechanisms {
+        change = change.fact("Credential", mechanism.mechanism_name());
     }
-    let action = alter(&visit, name, updates, format!("Deleted the user {name}."));
+    change = change
+        .fact("ACLs", account.acls.len())
+        .depends_on(
+            "the user's ACLs have changed",
+            format!("{:?}", account.acls),
+        )
+        .command(visit.command("users delete").arg("--").arg(name));
+    change = match &account.quotas {
+        Some(quotas) => change.fact(
+            "Quotas",
+            quotas.iter().map(|it| it.values.len()).sum::<usize>(),
+        ),
+        None => change.unchecked("The user's quotas stay, since you may not read them."),
+    };
+    let action = async {
+        account.delete(visit.admin()).await?;
+        Ok(Done::new(format!("Deleted the user {name}."), PATH))
+    };
     change.run(&visit, &form, action).await
 }
 
