@@ -1,6 +1,7 @@
 //! `ottla server-start [server.properties] [--override key=value]...`
 
 mod arguments;
+mod cluster_file;
 pub(crate) mod container;
 mod failure;
 pub(crate) mod loaded_settings;
@@ -119,7 +120,11 @@ fn start(
         is_permanent: false,
     })?;
     let system = ottla_login::System::from_environment();
-    let defaults = admin_defaults(&system, arguments.file.is_some());
+    let mut defaults = admin_defaults(&system, arguments.file.is_some());
+    let pending = cluster_file::Pending::read(&environment)?;
+    if let Some(pending) = &pending {
+        defaults.awaits_cluster_file = Arc::clone(&pending.is_pending);
+    }
     let loaded = load(arguments, environment);
     if let Ok(loaded) = &loaded {
         log::set_format(loaded.config.text("ottla.log.format").as_deref());
@@ -161,6 +166,7 @@ fn start(
     for (name, address) in broker.addresses() {
         info!("Listening on {name}://{address}");
     }
+    pending.map_or(Ok(()), |it| it.apply(&broker))?;
     Ok((broker, signals))
 }
 

@@ -109,6 +109,7 @@ pub(crate) struct Shared {
     pub(crate) parts: Parts,
     node: OnceLock<Weak<Node>>,
     phase: Mutex<Phase>,
+    awaits_cluster_file: Arc<std::sync::atomic::AtomicBool>,
     schemas: registry::Schemas,
     rest: OnceLock<rest::Metrics>,
 }
@@ -152,6 +153,7 @@ impl AdminListener {
             node: OnceLock::new(),
             rest: OnceLock::new(),
             phase: Mutex::new(Phase::Starting),
+            awaits_cluster_file: Arc::clone(&defaults.awaits_cluster_file),
         });
         let mut listener = Self {
             shared: Arc::clone(&shared),

@@ -1,6 +1,10 @@
 //! Defaults for the admin listener, the schema registry and the JMX exporter's port.
 
-use std::{fmt, net::SocketAddr};
+use std::{
+    fmt,
+    net::SocketAddr,
+    sync::{Arc, atomic::AtomicBool},
+};
 
 /// The HTTP ports of a node beyond its configuration, for [`Broker::start_with`](crate::Broker::start_with). By
 /// default there are none.
@@ -15,6 +19,9 @@ pub struct AdminDefaults {
     pub registry_address: Option<SocketAddr>,
     /// JVM options, as in `KAFKA_OPTS`. If they name a JMX exporter agent, the agent's port serves the node's metrics.
     pub java_options: String,
+    /// Keeps the node from being ready while it is set.
+    #[doc(hidden)]
+    pub awaits_cluster_file: Arc<AtomicBool>,
 }
 
 /// Leaves out the Java options, which may contain passwords.

@@ -253,6 +253,13 @@ impl Broker {
         self.admin.rest_proxy_url()
     }
 
+    /// A client of the inter-broker listener, with the node's own key and login.
+    #[cfg(feature = "console")]
+    #[doc(hidden)]
+    pub fn node_client(&self) -> Result<ottla_client::Connector, String> {
+        crate::admin::clients::of_node(&self.admin.shared)
+    }
+
     /// The current configuration, with its dynamic settings.
     #[doc(hidden)]
     #[must_use]

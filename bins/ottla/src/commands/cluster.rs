@@ -1,10 +1,11 @@
-//! `ottla cluster`: runs several servers on one machine, to try things out.
+//! `ottla cluster`: runs several servers on one machine, to try things out, and writes the files for real hosts.
 //!
 //! All files of a cluster are in one directory: configuration, output, process id and data of each node. A
 //! node is a process of `ottla server-start` with that configuration.
 
 mod add;
 mod create;
+mod init;
 mod local;
 mod options;
 mod registry;
@@ -24,9 +25,10 @@ use std::{
 };
 
 use clap::error::{ContextKind, ErrorKind};
-use ottla_cli::{Io, parse_arguments};
+use ottla_cli::{Io, Setup, parse_arguments};
+use ottla_client::{ClientConfig, Connector};
 use ottla_config::Properties;
-use ottla_types::text::{counted, shell_word};
+use ottla_types::text::{Escaped, counted, joined, shell_word};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 
 use crate::daemon::{self, Started, launch, wait_for_start};
@@ -57,7 +59,8 @@ pub(crate) fn run(arguments: &[OsString], io: &Io) -> ExitCode {
         Err(help) => help.exit(),
     };
     let outcome = match options.command {
-        Command::Up { .. } => up(&options, io),
+        Command::Up { ref apply, .. } => up(&options, apply, io),
+        Command::Init(ref hosts) => init::init(&options, hosts, io),
         Command::Add => add::add(&options, io),
         Command::Status { output } => status::status(&options, output, io),
         Command::Down => {
@@ -220,7 +223,9 @@ fn node(options: &Options, id: u16) -> Result<Node, String> {
     node.ok_or_else(|| format!("The cluster has no node {id}."))
 }
 
-fn up(options: &Options, io: &Io) -> Result<(), String> {
+fn up(options: &Options, files: &[String], io: &Io) -> Result<(), String> {
+    let setup = (!files.is_empty()).then(|| Setup::read(files)).transpose();
+    let setup = setup.map_err(|error| error.to_string())?;
     if nodes(&options.directory).is_empty() {
         create::create(options, io)?;
     }
@@ -291,6 +296,19 @@ fn up(options: &Options, io: &Io) -> Result<(), String> {
         ));
     }
     let addresses: Vec<String> = nodes.iter().map(Node::address).collect();
+    if let Some(setup) = setup {
+        let properties = secure::read_client_properties(&options.directory)?;
+        let connector = ClientConfig::new(&addresses.join(","))
+            .and_then(|config| Connector::from(config).with_properties(properties.iter()));
+        let notes = setup.apply(connector.map_err(|error| error.to_string())?, true);
+        io.err.text(
+            notes.map_err(|error| {
+                format!("{error}\nThe cluster runs. Use `ottla apply` to go on.")
+            })?,
+        );
+        io.out
+            .line(format_args!("Applied {}", Escaped(joined(files))));
+    }
     let bootstrap = format!("--bootstrap-server {}", addresses.join(","));
     match client_properties {
         Some(file) => io.out.text(secure::instructions(&bootstrap, &file)),

@@ -1,5 +1,7 @@
 //! Whether a node is ready for clients.
 
+use std::sync::atomic::Ordering;
+
 use ottla_types::BrokerId;
 
 use super::Shared;
@@ -37,6 +39,9 @@ pub(super) fn readiness(shared: &Shared) -> Result<(), &'static str> {
         (_, None) => Err("the broker is not registered"),
         (_, Some(broker)) if broker.fenced => Err("the controller has fenced the broker"),
         (_, Some(broker)) if broker.in_controlled_shutdown => Err("the node is shutting down"),
+        _ if shared.awaits_cluster_file.load(Ordering::Relaxed) => {
+            Err("the cluster file is not applied yet")
+        }
         (_, Some(_)) => Ok(()),
     }
 }

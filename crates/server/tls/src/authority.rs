@@ -1,4 +1,4 @@
-//! A certificate authority for trial clusters and tests.
+//! A certificate authority for new clusters and tests.
 
 use std::{fmt, io, ops::Range};
 
@@ -39,6 +39,12 @@ impl Authority {
     #[must_use]
     pub fn certificate(&self) -> String {
         self.0.pem()
+    }
+
+    /// The private key in PEM, with which further certificates can be issued.
+    #[must_use]
+    pub fn key(&self) -> Secret {
+        Secret::new(self.0.key().serialize_pem())
     }
 
     /// Issues a certificate for servers and clients, with the common name `name`. `hosts` are DNS names or IP addresses.

@@ -145,7 +145,7 @@ fn write_nodes(options: &Options, ports: &Ports, voter_count: u16, io: &Io) -> i
     let replicas = ports.len().min(3);
     let min_isr = replicas.div_ceil(2);
     let credentials = is_secure
-        .then(|| Credentials::create(&directory, &path))
+        .then(|| Credentials::of_trial(&directory))
         .transpose()?;
     let listener = if is_secure {
         secure::LISTENER
@@ -203,9 +203,13 @@ broker.heartbeat.interval.ms=500
         let file = config.to_string_lossy();
         let format = ["format", "-t", cluster_id.trim(), "-c", &file];
         if let Some(credentials) = &credentials {
-            secure::write_private(&config, &(text + &credentials.add_node(id)?))?;
-            let [admin, node] = credentials.format_arguments();
-            storage(&[&format[..], &[&admin, &node]].concat())?;
+            let key_store = credentials.key_store(&["localhost", "127.0.0.1", "::1"])?;
+            secure::write_private(&config.with_extension("pem"), key_store.expose())?;
+            let security = credentials
+                .node_settings(&format!("{path}/node-{id}.pem"), &format!("{path}/ca.pem"));
+            secure::write_private(&config, text + &security)?;
+            let [admin, node] = credentials.first_users();
+            storage(&[&format[..], &["--add-scram", &admin, "--add-scram", &node]].concat())?;
         } else {
             fs::write(&config, text)?;
             storage(&format)?;

@@ -28,7 +28,7 @@ Commands for any Kafka cluster, as in kafka-cluster.sh:
   unregister             Unregister a broker
   unregister-controller  Unregister a controller";
 
-/// Run a cluster on this machine, to try things out
+/// Run a cluster on this machine, to try things out, or write the files for real hosts
 #[derive(Debug, Parser)]
 #[command(name = "cluster", bin_name = "ottla cluster", after_help = OF_APACHE, args_override_self = true)]
 pub(crate) struct Options {
@@ -41,12 +41,12 @@ pub(crate) struct Options {
     /// For up: the number of nodes of a new cluster, from 1 to 9 [default: 3]
     #[arg(long, global = true, value_parser = value_parser!(u16).range(1..=i64::from(MAX_NODES)))]
     pub(super) nodes: Option<u16>,
-    /// For up and add: the port of the first new node, or 0 for any free ports [default: the next free one, from 9092 on]
+    /// For up and add: the port of the first new node, or 0 for any free ports. For init: the port for clients [default: the next free one, from 9092 on]
     #[arg(long, global = true)]
     pub(super) port: Option<u16>,
 }
 
-#[derive(Clone, Copy, Debug, Subcommand)]
+#[derive(Clone, Debug, Subcommand)]
 pub(super) enum Command {
     /// Start a new cluster, or the one in DIR (by default ~/.local/share/ottla/cluster)
     Up {
@@ -62,7 +62,12 @@ pub(super) enum Command {
         /// The number of nodes of a new cluster that are also controllers [default: all, up to 3]
         #[arg(long, value_parser = value_parser!(u16).range(1..=i64::from(MAX_NODES)))]
         voters: Option<u16>,
+        /// Create the topics, users and settings of a cluster file, as `ottla apply --execute --fit` does
+        #[arg(long, value_name = "FILE")]
+        apply: Vec<String>,
     },
+    /// Write the configuration and certificates of a secured cluster on real hosts, by default to ./ottla-cluster
+    Init(super::init::Hosts),
     /// Add a broker to the running cluster
     Add,
     /// Show which nodes run and serve

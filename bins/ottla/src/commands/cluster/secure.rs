@@ -1,7 +1,7 @@
-//! The certificates, credentials and settings of `ottla cluster up --secure`.
+//! The certificates, credentials and settings of `ottla cluster up --secure` and `ottla cluster init`.
 //!
 //! Clients use SASL_SSL with SCRAM. The nodes authenticate each other with their certificates on the controller
-//! listener, and as the SCRAM user `node` on the broker listener. The authority's key is never stored.
+//! listener, and as the SCRAM user `node` on the broker listener.
 
 use std::{
     fs::{self, File, Permissions},
@@ -12,6 +12,7 @@ use std::{
 };
 
 use ottla_config::Properties;
+use ottla_security::Secret;
 use ottla_tls::Authority;
 use ottla_types::text::shell_word;
 
@@ -22,10 +23,7 @@ const MECHANISM: &str = "SCRAM-SHA-512";
 const DAY: i64 = 24 * 3600;
 
 /// The secrets of a new cluster.
-pub(super) struct Credentials<'a> {
-    directory: &'a Path,
-    /// `directory` as a value in a properties file.
-    path: &'a str,
+pub(super) struct Credentials {
     authority: Authority,
     valid: Range<i64>,
     admin: Account,
@@ -33,59 +31,77 @@ pub(super) struct Credentials<'a> {
     token_key: String,
 }
 
-impl<'a> Credentials<'a> {
-    /// Creates the authority and the admin user, and writes the files for clients.
-    pub(super) fn create(directory: &'a Path, path: &'a str) -> io::Result<Self> {
-        // The metadata log contains credentials too.
-        fs::set_permissions(directory, Permissions::from_mode(0o700))?;
+impl Credentials {
+    /// Creates a certificate authority with this `name`, and the passwords of the admin user and of the nodes.
+    pub(super) fn new(name: &str) -> io::Result<Self> {
         let now = jiff::Timestamp::now().as_second();
         let valid = now - DAY..now + 3650 * DAY;
-        let credentials = Self {
-            directory,
-            path,
-            authority: Authority::new("Ottla trial cluster", valid.clone())?,
+        Ok(Self {
+            authority: Authority::new(name, valid.clone())?,
             valid,
             admin: Account::new("admin")?,
             node: Account::new("node")?,
             token_key: random_text()?,
-        };
-        write_private(
-            &directory.join("ca.pem"),
-            &credentials.authority.certificate(),
-        )?;
-        let client = format!(
-            "\
-security.protocol=SASL_SSL
-ssl.truststore.type=PEM
-ssl.truststore.location={path}/ca.pem
-sasl.mechanism={MECHANISM}
-sasl.jaas.config={}
-",
-            credentials.admin.login()
-        );
-        write_private(&directory.join(CLIENT_PROPERTIES), &client)?;
+        })
+    }
+
+    /// Creates the secrets of a trial cluster, and writes the files for its clients. The authority's key is not stored.
+    pub(super) fn of_trial(directory: &Path) -> io::Result<Self> {
+        // The metadata log contains credentials too.
+        fs::set_permissions(directory, Permissions::from_mode(0o700))?;
+        let credentials = Self::new("Ottla trial cluster")?;
+        let trust_store = directory.join("ca.pem");
+        write_private(&trust_store, credentials.authority_certificate())?;
+        let client = credentials.client_properties(&trust_store)?;
+        write_private(&directory.join(CLIENT_PROPERTIES), client)?;
         Ok(credentials)
     }
 
-    /// Writes the key store of a node, and returns its security settings.
-    pub(super) fn add_node(&self, id: u16) -> io::Result<String> {
-        let hosts = ["localhost", "127.0.0.1", "::1"];
+    pub(super) fn authority_certificate(&self) -> String {
+        self.authority.certificate()
+    }
+
+    pub(super) fn authority_key(&self) -> Secret {
+        self.authority.key()
+    }
+
+    /// The client properties of the admin user.
+    pub(super) fn client_properties(&self, trust_store: &Path) -> io::Result<String> {
+        let path = trust_store.to_str().filter(|it| !it.contains(['\n', '\r']));
+        let path =
+            path.ok_or_else(|| io::Error::other("the path must be UTF-8, without line breaks"))?;
+        Ok(format!(
+            "\
+security.protocol=SASL_SSL
+ssl.truststore.type=PEM
+ssl.truststore.location={}
+sasl.mechanism={MECHANISM}
+sasl.jaas.config={}
+",
+            path.replace('\\', r"\\"),
+            self.admin.login()
+        ))
+    }
+
+    /// The key and the certificate of a node that is reached at `hosts`.
+    pub(super) fn key_store(&self, hosts: &[&str]) -> io::Result<Secret> {
         let issued = self
             .authority
-            .issue("ottla-node", &hosts, self.valid.clone())?;
-        write_private(
-            &self.directory.join(format!("node-{id}.pem")),
-            issued.key_store().expose(),
-        )?;
-        let (path, login, token_key) = (self.path, self.node.login(), &self.token_key);
-        Ok(format!(
+            .issue("ottla-node", hosts, self.valid.clone())?;
+        Ok(issued.key_store())
+    }
+
+    /// The security settings of a node. The arguments are paths, as values in a properties file.
+    pub(super) fn node_settings(&self, key_store: &str, trust_store: &str) -> String {
+        let (login, token_key) = (self.node.login(), &self.token_key);
+        format!(
             "
 listener.security.protocol.map={LISTENER}:SASL_SSL,CONTROLLER:SSL
 inter.broker.listener.name={LISTENER}
 ssl.keystore.type=PEM
-ssl.keystore.location={path}/node-{id}.pem
+ssl.keystore.location={key_store}
 ssl.truststore.type=PEM
-ssl.truststore.location={path}/ca.pem
+ssl.truststore.location={trust_store}
 listener.name.controller.ssl.client.auth=required
 sasl.enabled.mechanisms={MECHANISM}
 sasl.mechanism.inter.broker.protocol={MECHANISM}
@@ -94,13 +110,13 @@ delegation.token.secret.key={token_key}
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:admin;User:node;User:CN=ottla-node
 "
-        ))
+        )
     }
 
-    /// The arguments with which `storage format` creates the users.
-    pub(super) fn format_arguments(&self) -> [String; 2] {
+    /// The values of `--add-scram` with which `storage format` creates the users.
+    pub(super) fn first_users(&self) -> [String; 2] {
         [&self.admin, &self.node].map(|Account { name, password }| {
-            format!("--add-scram={MECHANISM}=[name={name},password={password}]")
+            format!("{MECHANISM}=[name={name},password={password}]")
         })
     }
 }
@@ -134,7 +150,7 @@ fn random_text() -> io::Result<String> {
 }
 
 /// Writes a file that only its owner can read.
-pub(super) fn write_private(path: &Path, text: &str) -> io::Result<()> {
+pub(super) fn write_private(path: &Path, text: impl AsRef<str>) -> io::Result<()> {
     let mut file = File::options()
         .write(true)
         .create(true)
@@ -143,7 +159,7 @@ pub(super) fn write_private(path: &Path, text: &str) -> io::Result<()> {
         .open(path)?;
     // The mode above applies only to a new file.
     file.set_permissions(Permissions::from_mode(0o600))?;
-    file.write_all(text.as_bytes())
+    file.write_all(text.as_ref().as_bytes())
 }
 
 /// Adds the schema registries at `addresses` to the admin user's properties. They take the user's Kafka login.
@@ -152,7 +168,7 @@ pub(super) fn add_registries(directory: &Path, addresses: &[String]) -> io::Resu
     let urls = addresses.join(",https://");
     let lines =
         format!("schema.registry.url=https://{urls}\nbasic.auth.credentials.source=SASL_INHERIT\n");
-    write_private(&path, &(fs::read_to_string(&path)? + &lines))
+    write_private(&path, fs::read_to_string(&path)? + &lines)
 }
 
 /// The path of the admin user's properties, if the cluster was created with `--secure`.

@@ -31,6 +31,10 @@ pub(crate) struct Options {
     #[arg(long = "topic-config", value_name = "NAME:KEY=VALUE", value_parser = topic_setting)]
     topic_settings: Vec<(String, (String, String))>,
 
+    /// A cluster file, whose topics, users and settings are created as by `ottla apply --execute --fit`
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub(super) apply: Vec<String>,
+
     /// A broker setting for all nodes
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = setting)]
     settings: Vec<(String, String)>,

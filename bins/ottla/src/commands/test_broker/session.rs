@@ -3,6 +3,8 @@
 use std::{collections::BTreeSet, fs, io, path::Path, sync::Arc};
 
 use ottla_broker::{Broker, EmbeddedCluster, Loggers, StartError};
+use ottla_cli::{Io, Setup};
+use ottla_client::{ClientConfig, ClientError, Connector};
 use ottla_config::Properties;
 use ottla_types::text::joined;
 use serde_json::{Value, json};
@@ -25,6 +27,8 @@ pub(super) struct Session {
     /// Whether a reset has failed, so that the first topics and users may be missing.
     is_half_reset: bool,
     description: Value,
+    /// The cluster files of `--apply`, and the client that applies them.
+    setup: Option<(Setup, Connector)>,
 }
 
 impl Session {
@@ -38,6 +42,8 @@ impl Session {
             .directory
             .as_deref()
             .map_or(Ok(()), scratch::check_lasting)?;
+        let setup = (!options.apply.is_empty()).then(|| Setup::read(&options.apply));
+        let setup = setup.transpose().map_err(|error| error.to_string())?;
         let security = options.secure.then(|| Security::create(scratch.path()));
         let security = (security.transpose())
             .map_err(|error| format!("cannot create the certificates: {error}"))?;
@@ -88,13 +94,29 @@ impl Session {
         security.inspect(|it| it.describe(&mut description));
         write_properties(&properties, &description)
             .map_err(|error| format!("cannot write {}: {error}", properties.display()))?;
-        Ok(Self {
+        let setup = setup
+            .map(|it| Ok((it, connector(&description)?)))
+            .transpose();
+        let session = Self {
             cluster,
             nodes: options.nodes,
             waiting: BTreeSet::new(),
             is_half_reset: false,
+            setup: setup.map_err(|error: ClientError| error.to_string())?,
             description,
-        })
+        };
+        Io::process().err.text(session.apply()?);
+        Ok(session)
+    }
+
+    /// Applies the cluster files, and returns the notes about them.
+    fn apply(&self) -> Result<String, String> {
+        let applied =
+            (self.setup.as_ref()).map(|(setup, connector)| setup.apply(connector.clone(), true));
+        applied
+            .transpose()
+            .map(Option::unwrap_or_default)
+            .map_err(|error| error.to_string())
     }
 
     /// The first line.
@@ -140,7 +162,11 @@ impl Session {
             Request::Reset => {
                 let reset = cluster.reset();
                 self.is_half_reset = !matches!(reset, Ok(()) | Err(StartError::InvalidArgument(_)));
-                reset.map(|()| self.waiting.clear()).map(done)
+                reset.map_err(|error| message(&error))?;
+                self.waiting.clear();
+                let applied = self.apply();
+                self.is_half_reset = applied.is_err();
+                return applied.map(drop).map(done);
             }
         };
         outcome.map_err(|error| message(&error))
@@ -196,11 +222,23 @@ impl Session {
     }
 }
 
+/// The Java settings of the first line.
+fn java_settings(description: &Value) -> impl Iterator<Item = (&str, &str)> {
+    let java = description["java"].as_object().into_iter().flatten();
+    java.filter_map(|(key, value)| Some((key.as_str(), value.as_str()?)))
+}
+
+/// A client with the login of the first line.
+fn connector(description: &Value) -> Result<Connector, ClientError> {
+    let servers = description["bootstrap_servers"]
+        .as_str()
+        .unwrap_or_default();
+    Connector::from(ClientConfig::new(servers)?).with_properties(java_settings(description))
+}
+
 /// Writes the Java settings of the first line, and those of all registries, for `--command-config`.
 fn write_properties(path: &Path, description: &Value) -> io::Result<()> {
-    let java = description["java"].as_object().into_iter().flatten();
-    let java = java.filter_map(|(key, value)| Some((key, value.as_str()?)));
-    let mut properties = Properties::from_pairs(java);
+    let mut properties = Properties::from_pairs(java_settings(description));
     let nodes = description["nodes"].as_array().into_iter().flatten();
     let urls = Vec::from_iter(nodes.filter_map(|it| it["schema_registry_url"].as_str()));
     if !urls.is_empty() {
