@@ -26,6 +26,7 @@ def whole_life(release: Release) -> str:
     release.kubectl("create", "priorityclass", "streaming", "--value=1000")
     release.install(values)
     release.client(*LOGIN).round_trip(replicas=4)
+    expect("from-file" in release.client(*LOGIN).tool("topics", "--list"), "the cluster file is applied")
     _check_listeners(release)
 
     release.expect_refusal(lambda: release.upgrade({"broker": {"replicaCount": 0}}), "ottla drain 100")
@@ -87,6 +88,7 @@ def _values(release: Release) -> dict[str, Any]:
         "serviceAccount": {"create": True, "name": f"{NAME}-nodes", "annotations": team, "automountToken": True},
         "console": {"mode": "on"},
         "networkPolicy": {"enabled": True, "clientPeers": peers, "innerPeers": peers},
+        "clusterFile": {"content": "topics: {from-file: {replicas: 4}}", "options": ["--fit"]},
         "podAnnotations": team,
         "podLabels": team,
         "priorityClassName": "streaming",

@@ -102,6 +102,13 @@ existingSecret: ""
 # A `value` arrives as typed. In a KAFKA_* setting, text from `valueFrom` or $(NAME) is read as a line of a properties file.
 extraEnvVars: []
 
+# The topics, users, ACLs and quotas, which a Job applies after each installation and upgrade.
+clusterFile:
+  # The text of a file for `ottla apply`, as with `--set-file clusterFile.content=cluster.yaml`.
+  content: ""
+  # Further options of `ottla apply`, such as --fit, --prune or --accept-loss.
+  options: []
+
 # The first user of a new cluster.
 scram:
   # A Secret with the keys `username` and `password`.

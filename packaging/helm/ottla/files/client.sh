@@ -62,14 +62,19 @@ use_node_jaas() {
   KAFKA_OPTS=${KAFKA_OPTS/"$file"//run/ottla/jaas.conf}
 }
 
-# Prints the JSON output of a tool. The credentials are read for each call, since a Secret can change.
+# Runs a tool with the login of the nodes. The credentials are read for each call, since a Secret can change.
+as_node() (
+  if [[ -z ${CHART_COMMAND_CONFIG?} ]]; then
+    node_login >/run/ottla/client.properties || exit
+    use_node_jaas || exit
+  fi
+  ottla "$@" --bootstrap-server "${CHART_BOOTSTRAP?}" --command-config "${CHART_COMMAND_CONFIG:-/run/ottla/client.properties}"
+)
+
+# Prints the JSON output of a tool.
 tool() (
   local status=0 output
-  if [[ -z ${CHART_COMMAND_CONFIG?} ]]; then
-    node_login >/run/ottla/client.properties
-    use_node_jaas
-  fi
-  output=$(ottla "$@" --output json --bootstrap-server "${CHART_BOOTSTRAP?}" --command-config "${CHART_COMMAND_CONFIG:-/run/ottla/client.properties}") || status=$?
+  output=$(as_node "$@" --output json) || status=$?
   # The exit code of `health` repeats the verdict in its output.
   [[ $status == 0 || ($1 == health && -n $output) ]] || exit "$status"
   print_answer "ottla $1" "$output"
