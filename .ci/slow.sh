@@ -68,7 +68,7 @@ interop() {
     logins) debian_install krb5-kdc krb5-admin-server ;;
     opa) command -v opa >/dev/null || conda_install opa opa ;;
     rest-faults) command -v chromium >/dev/null || debian_install chromium ;;
-    single-faults) debian_install iproute2 nftables e2fsprogs ;;
+    single-faults | cluster-init) debian_install iproute2 nftables e2fsprogs ;;
     *upgrade*) fetch_history ;;
   esac
   cargo xtask interop --only "$1" --seed "$SEED"
