@@ -62,6 +62,8 @@ def model(start_cluster: Callable[..., Cluster], start_console: Callable[..., Co
                 model.records[topic] += [Written(partition, end + n, it, outcome == "abort") for n, it in enumerate(records)]
                 end += len(records) + bool(outcome)
             model.ends[topic, partition] = end
+    # A leader counts a backlog that has arrived within the last minute from the committed offset, without reading the log.
+    cluster.control("restart", "1")
     return model
 
 

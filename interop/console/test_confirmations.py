@@ -99,13 +99,33 @@ def test_an_altered_subject_is_not_changed(page: Page, own: OwnConsole, screensh
         confirm(page, phrase)
 
 
-def test_a_new_topic_gets_the_previewed_defaults(page: Page, own: OwnConsole) -> None:
-    submit_form(page, "/create-topic", name="as-shown")
-    expect(page.locator("dt:text-is('Partitions') + dd")).to_have_text("1, the cluster's default")
-    own.cluster.run("configs", "--alter", "--broker-defaults", "--add-config", "num.partitions=4")
-    confirm(page)
-    own.cluster.run("configs", "--alter", "--broker-defaults", "--delete-config", "num.partitions")
-    assert "PartitionCount: 1" in own.cluster.run("topics", "--describe", "--topic", "as-shown")
+def test_a_new_topic_is_previewed_again_if_the_default_retention_changes(page: Page, own: OwnConsole) -> None:
+    submit_form(page, "/create-topic", name="short-lived")
+    own.cluster.run("configs", "--alter", "--broker-defaults", "--add-config", "log.retention.ms=30d")
+    assert "default retention" in confirm_outdated(page)
+    own.cluster.run("configs", "--alter", "--broker-defaults", "--delete-config", "log.retention.ms")
+
+
+def test_sending_again_in_steps_never_reaches_its_own_copies(page: Page, own: OwnConsole) -> None:
+    stage(own.cluster, "steps", records=1200)
+    submit_form(page, "/topics/steps/records/resend", to="topic", topic="steps")
+    assert "More remain" in confirm(page)
+    page.get_by_role("button", name="Preview").click()
+    assert "More remain" not in confirm(page)
+    assert own.cluster.run("get-offsets", "--topic", "steps").strip() == "steps:0:2400"
+
+
+def test_a_copy_follows_its_key_after_partitions_were_added(page: Page, own: OwnConsole) -> None:
+    records = [(f"key-{n}", "v") for n in range(12)]
+    own.cluster.create_topic("grown")
+    own.cluster.produce("grown", records)
+    own.cluster.run("topics", "--alter", "--topic", "grown", "--partitions", "4")
+    submit_form(page, "/topics/grown/records/resend", to="topic", topic="grown")
+    expect(page.locator("#confirmation")).to_contain_text("Some records go to their former partitions")
+    own.cluster.produce("grown", records)
+    submit_form(page, "/topics/grown/records/resend", to="topic", topic="grown")
+    cells = [row.locator("td").all_inner_texts() for row in page.locator("#confirmation tbody tr").all()]
+    assert len({(key, destination) for _, key, _, destination in cells}) == len(records)
 
 
 def test_a_preview_is_confirmed_only_once(page: Page, own: OwnConsole) -> None:

@@ -111,7 +111,7 @@ def test_a_letter_never_stands_for_a_record_of_the_repartitioned_topic(
     cluster.run(*consume, "19")
     page.goto(f"/topics/{letters}/records/dead-letters")
     reload_until(page, page.locator("#letters tbody tr"))
-    cluster.run("topics", "--repartition", "--topic", topic, "--partitions", "4", "--execute")
+    cluster.run("topics", "--repartition", "--topic", topic, "--partitions", "4", "--partitioner", "murmur2", "--execute")
     finished = cluster.run("topics", "--repartition", "--topic", topic, "--finish", "--execute")
 
     page.locator("#letters").get_by_role("link", name=topic).first.click()

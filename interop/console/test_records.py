@@ -328,7 +328,7 @@ def test_skipping_a_record_leads_to_the_offset_reset(page: Page, screenshot: Scr
     page.goto("/topics/orders/records/2/10")
     follow(page, "Skip this record")
     row = page.get_by_role("row").filter(has=page.get_by_role("link", name="billing", exact=True))
-    expect(row).to_contain_text("Skips only this record")
+    expect(row).to_contain_text("The next waiting record")
     screenshot(page, "records-skip")
     row.get_by_role("button", name="Skip").click()
     expect(page.locator("#confirmation tbody td")).to_have_text(["orders-2", "10", "11", "Skips 1"])

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 import pytest
-from harness import Cluster, confirm, confirm_outdated, eventually
+from harness import Cluster, confirm, confirm_outdated, eventually, submit_form
 from playwright.sync_api import Page, expect
 from raw_records import Record, append, now_ms
 from staged_clients import reload_until, run_shown, running, shown_commands
@@ -79,3 +79,22 @@ def test_a_running_consumer_is_freed_before_its_first_commit(page: Page, cluster
         assert "All members followed." in confirm(page)
         # A member with an eager assignor also gives up the other partition, and must lose nothing there.
         eventually(lambda: offsets(cluster, name) == ({0: 1, 1: 0} if protocol == "classic" else {0: 1}))
+
+
+def test_an_aborted_record_that_comes_first_can_be_skipped_alone(page: Page, cluster: Cluster, screenshot: Screenshot) -> None:
+    cluster.create_topic("poisoned")
+    append(cluster, "poisoned", [Record("k", "poison", now_ms())], "abort")
+    cluster.commit("poisoned", "poisoned", 0)
+    page.goto("/groups/poisoned")
+    submit_form(page, "/groups/poisoned/skip", topic="poisoned", partition="0")
+    assert fact(page, "Value") == "poison"
+    append(cluster, "poisoned", [Record("k", "good", now_ms())])
+    submit_form(page, "/groups/poisoned/skip", topic="poisoned", partition="0")
+    expect(page.locator("#confirmation")).to_contain_text("An aborted record comes first, at offset 0.")
+    screenshot(page, "skip-aborted")
+    page.get_by_role("button", name="Preview the aborted record").click()
+    confirm(page)
+    assert offsets(cluster, "poisoned") == {0: 1}
+    page.go_back()
+    assert "confirmed before" in confirm_outdated(page)
+    assert offsets(cluster, "poisoned") == {0: 1}

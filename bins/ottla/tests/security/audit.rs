@@ -77,24 +77,24 @@ fn the_console_names_the_user_of_a_token_as_the_broker_does() {
     ];
     let answer = agent.post(format!("{url}/login")).send_form(form).unwrap();
     let cookie = between(answer.headers()["set-cookie"].to_str().unwrap(), "", ';');
-    let form = [
-        ("csrf", &*csrf("/topics", cookie)),
-        ("name", "payroll"),
-        ("confirmed", "1"),
-    ];
+    let token = csrf("/topics", cookie);
+    let post = |form: &[(&str, &str)]| {
+        let request = agent.post(format!("{url}/create-topic"));
+        request
+            .header("Cookie", cookie)
+            .send_form(form.iter().copied())
+            .unwrap()
+    };
     // More changes than the limit on the lines of one log statement.
-    for _ in 0..60 {
-        let invalid = [form[0], ("name", "in valid"), form[2]];
-        let request = agent
-            .post(format!("{url}/create-topic"))
-            .header("Cookie", cookie);
-        drop(request.send_form(invalid));
+    for number in 0..60 {
+        let name = format!("payroll-{number}");
+        let mut form = vec![("csrf", &*token), ("name", &name)];
+        let preview = post(&form).body_mut().read_to_string().unwrap();
+        let [id, seen] = ["preview", "seen"]
+            .map(|it| between(&preview, &format!("name=\"{it}\" value=\""), '"'));
+        form.extend([("confirmed", "yes"), ("preview", id), ("seen", seen)]);
+        assert_eq!(post(&form).status(), 303);
     }
-    let created = agent
-        .post(format!("{url}/create-topic"))
-        .header("Cookie", cookie)
-        .send_form(form);
-    assert_eq!(created.unwrap().status(), 303);
 
     let log = server.into_log();
     for part in [
@@ -104,7 +104,7 @@ fn the_console_names_the_user_of_a_token_as_the_broker_does() {
         assert!(log.contains(&part), "no {part} in {log}");
     }
     assert_eq!(
-        log.matches("Console: Create topic failed").count(),
+        log.matches("Console: Create topic user=").count(),
         60,
         "{log}"
     );

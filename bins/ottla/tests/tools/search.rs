@@ -57,7 +57,7 @@ fn a_search_prints_its_matches_and_says_what_it_could_not_examine() {
             "ab",
             "2 of 2 offsets",
         ),
-        ("t --until 1700000000", 2, "", "before 1974"),
+        ("t --until 1700000000", 2, "", "before 2002"),
         (
             "t --json id>1",
             3,

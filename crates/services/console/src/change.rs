@@ -68,6 +68,11 @@ pub(crate) fn preview_behind(form: &Fields) -> Option<Fields> {
     (form.has("confirmed") && form.has("preview")).then(|| form.clone().without(is_of_confirmation))
 }
 
+/// The error for the second confirmation of a preview.
+pub(crate) fn repetition() -> Error {
+    Error::outdated("That preview was confirmed before. The change was not made a second time.")
+}
+
 /// Whether a preview adds the field `name` to those that the visitor has posted.
 fn is_of_confirmation(name: &str) -> bool {
     matches!(name, "csrf" | "confirmed" | "phrase" | "preview" | "seen") || name.starts_with(PINNED)
@@ -320,9 +325,7 @@ impl Change {
             return self.preview(visit, form, Some(error));
         }
         if !visit.session.confirm(form.required("preview")?) {
-            return Err(Error::outdated(
-                "That preview was confirmed before, so nothing was changed now. Confirm this one only to repeat the change.",
-            ));
+            return Err(repetition());
         }
         match self.apply(visit, action).await {
             Err(error) if error.status != StatusCode::UNAUTHORIZED && error.rest.is_none() => {

@@ -238,6 +238,10 @@ async fn post(
         login.verify().await?;
     }
     let unconfirmed = change::preview_behind(form);
+    // A change often alters its own subject, so a repetition would look like a change of somebody else.
+    if unconfirmed.is_some() && visit.session.has_confirmed(form.required("preview")?) {
+        return Err(change::repetition());
+    }
     let visit = visit.clone();
     // In a task of its own, a change does not stop halfway and unlogged if the browser goes away.
     let task = tokio::spawn(async move {

@@ -101,6 +101,10 @@ impl Session {
         found.map(|(_, receipt)| receipt.clone())
     }
 
+    pub(crate) fn has_confirmed(&self, id: u64) -> bool {
+        self.confirmed.lock().contains(&id)
+    }
+
     /// Notes that the preview `id` is confirmed. Returns whether that is its first confirmation.
     pub(crate) fn confirm(&self, id: u64) -> bool {
         let mut confirmed = self.confirmed.lock();

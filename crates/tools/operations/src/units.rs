@@ -27,6 +27,8 @@ impl Quantity {
         match self {
             Self::Duration => sum(text, milliseconds_in),
             Self::Size => sum(text, bytes_in),
+            // These are the units of bits.
+            Self::ByteRate if ["Kb", "Mb", "Gb"].iter().any(|it| text.contains(it)) => None,
             Self::ByteRate => sum(text.trim().trim_end_matches("/s"), |unit| {
                 bytes_in(unit).or_else(|| bytes_in(&format!("{unit}iB")))
             }),

@@ -17,6 +17,7 @@ mod latest_ids;
 mod live;
 mod marks;
 mod originals;
+mod placement;
 mod produce;
 mod resend;
 mod row;

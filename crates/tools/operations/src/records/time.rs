@@ -5,7 +5,10 @@ use jiff::{Timestamp, civil::DateTime, tz::TimeZone};
 use crate::units;
 
 /// A smaller number is more likely meant as seconds, as a date or as an age.
-const LEAST_MILLIS: i64 = 100_000_000_000;
+const LEAST_MILLIS: i64 = 1_000_000_000_000;
+/// The numbers that are a date and a time without separators, such as 20260301143000.
+const FIRST_COMPACT: i64 = 19_700_101_000_000;
+const LAST_COMPACT: i64 = 20_991_231_235_959;
 
 /// A text that [`parse_time`] refuses. The message says what to write instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -18,7 +21,7 @@ pub enum InvalidTime {
     Malformed,
     /// The text is a small number.
     #[error(
-        "As milliseconds since the epoch, it is before 1974. Add a unit, as in 30m, or write a date, as in 2026-03-01."
+        "As milliseconds since the epoch, it is before 2002. Add a unit, as in 30m, or write a date, as in 2026-03-01."
     )]
     Doubtful,
 }
@@ -31,11 +34,14 @@ pub fn parse_time(text: &str, now_ms: i64) -> Result<i64, InvalidTime> {
         return Ok(now_ms.saturating_sub(age).max(0));
     }
     let in_utc = || {
-        let civil = text.trim_end_matches(" UTC").parse::<DateTime>().ok()?;
+        // The parser would ignore the name of a zone in brackets.
+        let civil = Some(text.trim_end_matches(" UTC")).filter(|it| !it.contains('['))?;
+        let civil = civil.parse::<DateTime>().ok()?;
         TimeZone::UTC.to_timestamp(civil).ok()
     };
     let millis = match text.parse() {
         Ok(1..LEAST_MILLIS) => return Err(InvalidTime::Doubtful),
+        Ok(FIRST_COMPACT..=LAST_COMPACT) => None,
         Ok(millis) => Some(millis),
         Err(_) => (text.parse().ok().or_else(in_utc)).map(Timestamp::as_millisecond),
     };
@@ -85,6 +91,8 @@ mod tests {
             "1M",
             "1h30",
             "1969-01-01",
+            "2027-01-10T08:00[Europe/Berlin]",
+            "20270110070000",
             "9223372036854775807d",
         ] {
             assert_eq!(
@@ -93,6 +101,8 @@ mod tests {
                 "{text}"
             );
         }
-        assert_eq!(parse_time("1700000000", TIME), Err(InvalidTime::Doubtful));
+        for text in ["1700000000", "202701100700"] {
+            assert_eq!(parse_time(text, TIME), Err(InvalidTime::Doubtful));
+        }
     }
 }

@@ -17,6 +17,26 @@ use crate::{
     visit::Visit,
 };
 
+/// The default of the topic setting `name`, from a broker. A topic's description omits those of its `synonyms` that have another
+/// unit, such as `log.retention.hours`.
+async fn brokers_default(admin: &Admin, name: &str, synonyms: &[&str]) -> Result<Option<String>> {
+    let Some(broker) = admin.brokers().await?.pop() else {
+        return Ok(None);
+    };
+    let values = match admin
+        .config_values(ConfigResource::broker(broker.id), synonyms)
+        .await
+    {
+        Err(error) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => {
+            return Ok(None);
+        }
+        values => values?,
+    };
+    Ok(synonyms
+        .iter()
+        .find_map(|it| units::of_synonym(name, it, values.get(*it)?)))
+}
+
 /// Sets the field `name` to `value`, or removes the resource's own value if the form has `reset`.
 pub(crate) async fn change(
     visit: &Visit,
@@ -42,7 +62,10 @@ pub(crate) async fn change(
         ConfigResource::TOPIC => ("Topic", urls::topic(&resource.name) + "/settings"),
         _ => ("Broker", format!("/brokers/{}", resource.name)),
     };
-    let new = value.clone().or_else(|| row.inherited());
+    let mut new = value.clone().or_else(|| row.inherited());
+    if let (None, Some(key), ConfigResource::TOPIC) = (&new, row.key, resource.kind) {
+        new = brokers_default(admin, name, key.synonyms).await?;
+    }
     let new = new.as_deref();
     let new_text = new.map_or_else(
         || "The inherited value".to_owned(),

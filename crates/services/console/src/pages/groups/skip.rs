@@ -2,9 +2,10 @@
 
 use axum::{Extension, http::StatusCode, response::Response};
 use ottla_client::{
-    TopicPartition,
+    Isolation, TopicPartition,
     admin::groups::{GroupDescription, GroupKind, PartitionLag, Waiting},
 };
+use ottla_operations::records::Transaction;
 
 use super::{find, reset::plan::Reset};
 use crate::{
@@ -40,13 +41,31 @@ pub(super) async fn apply(
         return Err(Error::invalid("The group has passed this record already."));
     }
     let nothing = || Error::not_found(format!("No record waits for the group in {partition}."));
-    let from = named.or(next).ok_or_else(nothing)?;
+    // A consumer with read_uncommitted also gets the records of aborted and open transactions, which do not count as waiting.
+    let uncommitted_from =
+        committed.filter(|_| named.is_none() && found.group.kind != GroupKind::Share);
+    let from = named.or(next).or(uncommitted_from).ok_or_else(nothing)?;
     let context = Context::new(visit.clone(), slots, &topic).await?;
     let index = partition.partition.0;
-    let record = match named {
+    let first_from = |offset, isolation| Excerpt::first_from(&context, index, offset, isolation);
+    let mut record = match named {
         Some(offset) => Excerpt::at(&context, index, offset).await.map(Some),
-        None => Excerpt::first_from(&context, index, from).await,
+        None => first_from(from, Isolation::ReadCommitted).await,
     };
+    let mut passed = None;
+    if let (Some(committed), Ok(waiting)) = (uncommitted_from, &mut record) {
+        let first = first_from(committed, Isolation::ReadUncommitted).await?;
+        let first = first.filter(|it| {
+            matches!(
+                it.transaction,
+                Transaction::Aborted | Transaction::Undecided
+            )
+        });
+        match waiting {
+            Some(_) => passed = first.map(|it| it.offset),
+            None => *waiting = first,
+        }
+    }
     let record = match record {
         // A record that cannot be read is the one that most needs skipping.
         Err(error) if error.status == StatusCode::UNPROCESSABLE_ENTITY => Err(error),
@@ -56,8 +75,11 @@ pub(super) async fn apply(
     let reset = Reset::skipping(&visit, &form, &found.group, partition.clone(), offset).await?;
     let mut change = reset.describe("Skip the record").await?;
     change = change.fact("Record", format!("{partition}, offset {offset}"));
+    if let Some(offset) = passed {
+        change = offer_aborted_record(change, &form, offset);
+    }
     change = match record {
-        Ok(record) => record.add_to(change),
+        Ok(record) => warn_of_transaction(record.transaction, record.add_to(change)),
         Err(error) => change.unchecked(format!("The record cannot be shown. {error}")),
     };
     if named.is_some() && next.is_some_and(|it| it < offset) {
@@ -73,6 +95,33 @@ pub(super) async fn apply(
     }
     let change = offer_later_record(change, &form);
     change.run(&visit, &form, reset.apply()).await
+}
+
+fn warn_of_transaction(transaction: Transaction, change: Change) -> Change {
+    match transaction {
+        Transaction::Aborted => change.warning("The record is aborted, so only a consumer with read_uncommitted receives it."),
+        Transaction::Undecided => change.warning(
+            "An open transaction holds this record back. A consumer with read_committed waits for that transaction, not for the \
+             record, and a skip does not free it. The page Transactions shows the transaction.",
+        ),
+        _ => change,
+    }
+}
+
+fn offer_aborted_record(change: Change, form: &Fields, offset: i64) -> Change {
+    let mut named = form.clone();
+    named.set("offset", [offset.to_string()]);
+    change
+        .warning(format!(
+            "An aborted record comes first, at offset {offset}. A consumer with read_uncommitted, the default of Java's client, \
+             may be stuck on that one, and has then not processed the record below."
+        ))
+        .alternative(Alternative {
+            text: format!("Skip only the aborted record at offset {offset}."),
+            button: "Preview the aborted record",
+            form: named,
+            input: None,
+        })
 }
 
 fn offer_later_record(change: Change, form: &Fields) -> Change {

@@ -6,7 +6,7 @@ use ottla_client::{ErrorCode, TopicPartition, admin::partitions::ElectionType};
 use super::PATH;
 use crate::{
     change::{Change, Done},
-    error::Result,
+    error::{Error, Result},
     form::Fields,
     format,
     outcomes::require_all,
@@ -40,6 +40,11 @@ pub(super) async fn elect(visit: Visit, form: Fields) -> Result<Response> {
                 format!("{preferred}{remark}"),
             ]);
         }
+    }
+    if displaced.is_empty() {
+        return Err(Error::invalid(
+            "Every partition that you may describe is led by its preferred leader.",
+        ));
     }
     let line = visit
         .command("leader-election")

@@ -116,7 +116,7 @@ impl Treatment {
 
 /// The original records of one preview or confirmation.
 pub(super) struct Originals {
-    /// A topic that the visitor has named, and that has the records of letters with its id.
+    /// A topic that the visitor has named, and that has the records of letters with its id or without any.
     former: Option<Topic>,
     /// The places that were not read yet.
     wanted: BTreeSet<Place>,
@@ -129,6 +129,8 @@ pub(super) struct Originals {
     pub(super) treatments: Vec<Treatment>,
     /// The first reason why a record could not be read.
     problem: Option<String>,
+    /// The reasons to doubt that the records are those of the letters.
+    doubts: BTreeSet<String>,
 }
 
 impl Originals {
@@ -147,6 +149,7 @@ impl Originals {
             deadline: Instant::now() + MAX_TIME * factor.into(),
             treatments: Vec::new(),
             problem: None,
+            doubts: BTreeSet::new(),
         }
     }
 
@@ -163,9 +166,21 @@ impl Originals {
             .into_iter()
             .flatten()
             .find(|it| origin.is_in(it) == Some(true));
-        let source = source
-            .or_else(|| origin.topic_id.is_none().then_some(topic))
-            .cloned();
+        let without_id = origin
+            .topic_id
+            .is_none()
+            .then(|| self.former.as_ref().unwrap_or(topic));
+        let source = source.or(without_id).cloned();
+        if let Some(former) = &self.former {
+            self.doubts.extend(match (&origin.topic_id, &source) {
+                (None, _) => Some(format!(
+                    "Some letters have no topic id, so nothing shows that their records are those of {}.",
+                    former.name()
+                )),
+                (Some(_), None) => Some(format!("The topic {} is not the one that some letters name by its id.", former.name())),
+                (Some(_), Some(_)) => None,
+            });
+        }
         if let Some(source) = &source
             && let Some(place) = place.as_ref().filter(|it| !self.found.contains_key(it))
         {
@@ -185,14 +200,17 @@ impl Originals {
             Some(Found::Record(record)) => Some(&**record),
             _ => None,
         };
+        let is_newer = original.is_some_and(|it| it.timestamp > letter.timestamp);
         let is_replaced = match origin.topic_id {
             Some(_) => source.is_none(),
             // A repartition records the partitioner, and keeps the timestamps.
-            None => {
-                topic.metadata().partitioner.is_some()
-                    || original.is_some_and(|it| it.timestamp > letter.timestamp)
-            }
+            None => is_newer || (self.former.is_none() && topic.metadata().partitioner.is_some()),
         };
+        if is_newer && !is_replaced && !has_copy(&letter.content) {
+            let doubt = "Some records are newer than their letters. Either a producer's clock ran ahead, or an unclean election has \
+                         put other records at their offsets. Check the values below.";
+            self.doubts.insert(doubt.to_owned());
+        }
         let mut treatment = treatment(letter, original, is_replaced);
         let original = original.filter(|_| treatment == Treatment::Original);
         let content = original.map_or(&letter.content, |it| &it.content);
@@ -270,7 +288,10 @@ impl Originals {
             .problem
             .iter()
             .map(|it| format!("Original records cannot be read from {it}"));
-        warnings.chain(problem).collect()
+        warnings
+            .chain(problem)
+            .chain(self.doubts.iter().cloned())
+            .collect()
     }
 }
 

@@ -12,9 +12,7 @@ use std::{
 
 use askama::Template;
 use axum::{http::StatusCode, response::Response};
-use ottla_client::TopicMetadata;
 use ottla_operations::records::{Budget, Cursor, Outcome, Record, Scan, Stop, Topic, Transaction};
-use ottla_types::Saturate;
 use tokio::time::Instant;
 
 use super::{
@@ -22,6 +20,7 @@ use super::{
     context::{self, Context},
     dead_letter::{self, Origin},
     originals::{Originals, Treatment},
+    placement::Placement,
     selection::{self, Selection},
     text::Shown,
     write,
@@ -70,6 +69,7 @@ struct Letter {
 struct Shipment {
     letters: Vec<Letter>,
     topics: BTreeMap<String, Topic>,
+    placements: BTreeMap<String, Placement>,
     /// The number of records that stay behind because no header names their origin.
     strays: usize,
     /// The number of selected records that this step covers, whether they are sent or not.
@@ -83,6 +83,10 @@ struct Step {
     end: Cursor,
     /// Whether the selection goes on after `end`.
     has_more: bool,
+    /// The end of the whole selection at the first preview. Later steps stop there, and so never reach the copies.
+    limit: Cursor,
+    /// Whether some selected records could not be read.
+    has_gaps: bool,
 }
 
 impl Step {
@@ -96,6 +100,9 @@ impl Step {
             start: start.parse().map_err(Error::invalid)?,
             end: end.parse().map_err(Error::invalid)?,
             has_more: change::pinned(form, "has_more") == Some("true"),
+            limit: (change::pinned(form, "limit").unwrap_or_default().parse())
+                .map_err(Error::invalid)?,
+            has_gaps: change::pinned(form, "has_gaps") == Some("true"),
         }))
     }
 }
@@ -121,7 +128,7 @@ pub(super) async fn submit(context: Context, form: Fields) -> Result<Response> {
     let _slot = context.slots.long().await?;
     let pinned = Step::pinned(&form)?;
     let factor = if pinned.is_some() { 3 } else { 1 };
-    let mut outcome = read(&context, &selection, pinned.as_ref(), factor).await?;
+    let (mut outcome, ends) = read(&context, &selection, pinned.as_ref(), factor).await?;
     let places = Vec::from_iter(outcome.records.iter().map(|it| (it.partition, it.offset)));
     let shipment = Shipment::new(&context, &form, outcome.records, factor).await?;
     let has_more = outcome.stop != Stop::End || shipment.covered < places.len();
@@ -132,6 +139,8 @@ pub(super) async fn submit(context: Context, form: Fields) -> Result<Response> {
         start: outcome.start,
         end: outcome.end,
         has_more,
+        limit: selection.search.before.clone().unwrap_or(ends),
+        has_gaps: !outcome.problems.is_empty(),
     });
     if shipment.letters.is_empty() && !step.has_more {
         return Err(shipment.emptiness(outcome.problems));
@@ -140,7 +149,9 @@ pub(super) async fn submit(context: Context, form: Fields) -> Result<Response> {
         .describe(&context, &form, &selection)
         .pin("start", &step.start)
         .pin("end", &step.end)
-        .pin("has_more", step.has_more);
+        .pin("has_more", step.has_more)
+        .pin("limit", &step.limit)
+        .pin("has_gaps", step.has_gaps);
     for problem in outcome.problems {
         change = change.remark(format!("Some records are left out. {problem}"));
     }
@@ -154,60 +165,54 @@ pub(super) async fn submit(context: Context, form: Fields) -> Result<Response> {
         let rest = |position| {
             let mut rest = selection.clone();
             rest.search.after = Some(position);
+            rest.search.before = Some(step.limit.clone());
             form_link(&context, &form, &rest)
         };
         if let Err(mut error) = shipment.send(&mut position).await {
             error.rest = Some(rest(position).into());
             return Err(error);
         }
-        Ok(shipment.receipt(&context, step.has_more.then(|| rest(step.end))))
+        Ok(shipment.receipt(
+            &context,
+            step.has_more.then(|| rest(step.end)),
+            step.has_gaps,
+        ))
     };
     change.run(&context.visit, &form, action).await
 }
 
-/// Reads the `step`, or else as much as one step may have. `factor` multiplies the limits.
+/// Reads the `step`, or else as much as one step may have. `factor` multiplies the limits. Also returns the
+/// end of the selection in each partition.
 async fn read(
     context: &Context,
     selection: &Selection,
     step: Option<&Step>,
     factor: u8,
-) -> Result<Outcome> {
+) -> Result<(Outcome, Cursor)> {
     let mut selection = selection.clone();
     if let Some(step) = step {
         selection.search.after = Some(step.start.clone());
         selection.search.before = Some(step.end.clone());
     }
-    let plan = selection.resolve_whole(context).await?.into_complete_plan();
+    let resolved = selection.resolve_whole(context).await?;
+    let ends = resolved
+        .extents
+        .iter()
+        .map(|(partition, extent)| (*partition, extent.end))
+        .collect();
+    let plan = resolved.into_complete_plan();
     let bytes = BUDGET.bytes * u64::from(factor);
     let budget = Budget::new(BUDGET.records, bytes, BUDGET.time * factor.into());
     let scan = Scan::new(context.topic.clone(), plan, budget);
     let mut outcome = scan.collect(MAX_COPIED_BYTES * usize::from(factor)).await?;
     outcome.problems.extend(outcome.unexamined.sentences());
-    Ok(outcome)
+    Ok((outcome, ends))
 }
 
 /// The link to the form, with the choices in `form`.
 fn form_link(context: &Context, form: &Fields, selection: &Selection) -> String {
     let choices = ["to", "topic", "strip", "former"].map(|name| (name, form.text(name)));
     selection.exact_link(&context.path("resend"), &choices)
-}
-
-/// The partition for a copy of `record`. That is the one for its key if the topic says which partitioner it has. Otherwise the
-/// record's `home` in that topic comes first, since its producer may have any partitioner. Records without a key stay together,
-/// and so in order.
-fn destination(record: &Record, home: Option<i32>, topic: &TopicMetadata) -> i32 {
-    let count = topic.partitions.len();
-    let home = home
-        .map(Saturate::<usize>::saturate)
-        .filter(|it| *it < count);
-    let key = record.content.key.as_deref();
-    let by_key = key.and_then(|key| topic.partition_for_key(key));
-    let chosen = match topic.partitioner {
-        Some(_) => by_key.or(home),
-        None => home.or(by_key),
-    };
-    let source: usize = record.partition.saturate();
-    chosen.unwrap_or_else(|| source % count.max(1)).saturate()
 }
 
 impl Shipment {
@@ -230,6 +235,7 @@ impl Shipment {
         let mut shipment = Self {
             letters: Vec::new(),
             topics: BTreeMap::new(),
+            placements: BTreeMap::new(),
             strays: 0,
             covered: records.len(),
             originals: Originals::new(&records, former, factor),
@@ -285,8 +291,12 @@ impl Shipment {
                     }
                 }
             }
+            let placement = match shipment.placements.entry(name.to_owned()) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(place) => place.insert(Placement::of(topic).await?),
+            };
             shipment.letters.push(Letter {
-                partition: destination(&record, home, topic.metadata()),
+                partition: placement.destination(&record, home),
                 topic: name.to_owned(),
                 is_bare: origin.as_ref().is_some_and(Origin::is_of_share_group)
                     && !dead_letter::has_copy(&record.content),
@@ -323,10 +333,10 @@ impl Shipment {
     }
 
     /// `rest` is the link to the form for the records that remain.
-    fn receipt(&self, context: &Context, rest: Option<String>) -> Done {
+    fn receipt(&self, context: &Context, rest: Option<String>, has_gaps: bool) -> Done {
         let count = format::plural(self.letters.len(), "record");
         let first = self.topics.keys().next();
-        let message = match first {
+        let mut message = match first {
             None => "This part had no record to send.".to_owned(),
             Some(_) => format!(
                 "Sent {count} from {} to {}.",
@@ -334,13 +344,17 @@ impl Shipment {
                 format::list(self.topics.keys())
             ),
         };
-        match rest {
+        if has_gaps {
+            message += " The records that the preview named as left out were not sent.";
+        }
+        let done = match rest {
             Some(rest) => Done::new(message + " More remain.", rest),
             None => Done::new(
                 message,
                 first.map_or_else(|| context.base.clone(), |it| context::tab(it)),
             ),
-        }
+        };
+        done.complete_if(!has_gaps)
     }
 
     /// Adds the consequences for the letters of share groups to a preview.
@@ -424,6 +438,12 @@ impl Shipment {
             change = change.of_topic(topic.metadata().id);
         }
         change = self.warn_of_share_groups(change);
+        if self.placements.values().any(Placement::is_doubtful) {
+            change = change.warning(
+                "Some records go to their former partitions, although no usual partitioner puts their keys there. If the topic has \
+                 gained partitions since, newer records with the same keys are in other partitions.",
+            );
+        }
         if self.strays > 0 {
             let strays = format::plural(self.strays, "record");
             change = change.warning(format!(
@@ -459,17 +479,26 @@ impl Shipment {
     async fn send(&self, position: &mut Cursor) -> Result<()> {
         let deadline = Instant::now() + MAX_SENDING_TIME;
         let mut sent = 0;
+        // The letters of a batch that was too large are sent one by one.
+        let mut singly_until = 0;
         while let Some(first) = self.letters.get(sent) {
-            let batch = next_batch(&self.letters[sent..]);
+            let batch = match sent < singly_until {
+                true => std::slice::from_ref(first),
+                false => next_batch(&self.letters[sent..]),
+            };
             let contents: Vec<_> = batch.iter().map(|it| &it.record.content).collect();
             let result = match self
                 .topics
                 .get(&first.topic)
                 .filter(|_| Instant::now() < deadline)
             {
-                Some(topic) => write::append(topic, first.partition, &contents)
-                    .await
-                    .map_err(Error::from),
+                Some(topic) => match write::append(topic, first.partition, &contents).await {
+                    Err(error) if batch.len() > 1 && error.is_too_large() => {
+                        singly_until = sent + batch.len();
+                        continue;
+                    }
+                    result => result.map_err(Error::from),
+                },
                 None => Err(Error::new(
                     StatusCode::GATEWAY_TIMEOUT,
                     "The time for one step is up.",
@@ -509,39 +538,7 @@ fn next_batch(letters: &[Letter]) -> &[Letter] {
 mod tests {
     use super::*;
     use crate::pages::records::sample;
-    use ottla_client::{ErrorCode, PartitionMetadata, Uuid, partition_for_key};
     use ottla_operations::records::Content;
-
-    #[test]
-    fn a_copy_returns_to_its_partition_or_follows_its_key() {
-        let destination = |record: &Record, home, count| {
-            let partition = |index| PartitionMetadata {
-                index,
-                error: ErrorCode::NONE,
-                leader: 0,
-                leader_epoch: 0,
-                replicas: Vec::new(),
-                isr: Vec::new(),
-            };
-            let topic = TopicMetadata {
-                error: ErrorCode::NONE,
-                id: Uuid::ZERO,
-                is_internal: false,
-                partitions: (0..count).map(partition).collect(),
-                partitioner: None,
-            };
-            destination(record, home, &topic)
-        };
-        let mut record = sample(Content::default());
-        assert_eq!(destination(&record, Some(4), 5), 4);
-        assert_eq!(destination(&record, Some(5), 5), 2);
-        assert_eq!(destination(&record, None, 2), 0);
-        record.content.key = Some("k".into());
-        assert_eq!(
-            Saturate::<usize>::saturate(destination(&record, None, 97)),
-            partition_for_key(b"k", 97)
-        );
-    }
 
     #[test]
     fn a_batch_has_one_destination_and_a_limited_size() {

@@ -3,11 +3,11 @@
 use askama::Template;
 use axum::{http::StatusCode, response::Response};
 use ottla_client::{
-    TopicPartition,
+    Isolation, TopicPartition,
     admin::groups::{GroupFilter, GroupKind, GroupLag, Waiting},
 };
 use ottla_operations::{
-    records::{Keep, Record, Scan, Stop},
+    records::{Keep, Record, Scan, Stop, Transaction},
     schemas::Decoding,
 };
 
@@ -29,6 +29,7 @@ use crate::{
 /// The start of a record's key and value.
 pub(in crate::pages) struct Excerpt {
     pub(in crate::pages) offset: i64,
+    pub(in crate::pages) transaction: Transaction,
     timestamp: i64,
     key: String,
     value: String,
@@ -46,15 +47,16 @@ impl Excerpt {
         Ok(Self::of(context, record?).await)
     }
 
-    /// The first record from `offset` on that a consumer would receive.
+    /// The first record from `offset` on that a consumer with this `isolation` would receive.
     pub(in crate::pages) async fn first_from(
         context: &Context,
         partition: i32,
         offset: i64,
+        isolation: Isolation,
     ) -> Result<Option<Self>> {
         let _slot = context.slots.short().await?;
         let mut selection = Selection::between(&context.topic, partition, offset, i64::MAX);
-        selection.search.shows_aborted = false;
+        selection.search.shows_aborted = isolation == Isolation::ReadUncommitted;
         let plan = selection.resolve(&context.topic, Keep::Whole).await?.plan;
         let scan = Scan::new(context.topic.clone(), plan, detail::BUDGET);
         let mut outcome = scan.collect(usize::MAX).await?;
@@ -83,6 +85,7 @@ impl Excerpt {
         };
         Self {
             offset: record.offset,
+            transaction: record.transaction,
             timestamp: record.timestamp,
             key: excerpt(&record.content.key, &record.decoded_key),
             value: excerpt(&record.content.value, &record.decoded_value),

@@ -20,6 +20,12 @@ pub(super) struct WriteError {
     is_uncertain: bool,
 }
 
+impl WriteError {
+    pub(super) fn is_too_large(&self) -> bool {
+        !self.is_uncertain && self.cause.code() == Some(ErrorCode::MESSAGE_TOO_LARGE)
+    }
+}
+
 impl From<WriteError> for Error {
     fn from(error: WriteError) -> Self {
         let outcome = match error.is_uncertain {

@@ -4,7 +4,9 @@ use std::{collections::BTreeMap, fmt::Display};
 
 use askama::Template;
 use axum::response::Response;
-use ottla_client::{ClientError, ErrorCode, NewTopic, admin::ValidatedTopic};
+use ottla_client::{
+    Admin, ClientError, ConfigResource, ErrorCode, NewTopic, admin::ValidatedTopic,
+};
 
 use super::describe::{Described, all_succeeded};
 use crate::{
@@ -140,6 +142,20 @@ fn blamed_field(error: &ClientError, form: &Fields) -> Option<&'static str> {
     }
 }
 
+/// The dynamic defaults of the main settings, as text. It is empty for a visitor who may not read them.
+async fn main_defaults(admin: &Admin) -> Result<String> {
+    let brokers = ConfigResource::new(ConfigResource::BROKER, "");
+    match admin
+        .config_values(brokers, &["log.cleanup.policy", "log.retention.ms"])
+        .await
+    {
+        Err(error) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => {
+            Ok(String::new())
+        }
+        values => Ok(format!("{:?}", values?)),
+    }
+}
+
 pub(super) async fn create(visit: Visit, form: Fields) -> Result<Response> {
     let name: String = form.required("name")?;
     let partitions: Option<i32> = form.number("partitions", 1)?;
@@ -164,6 +180,10 @@ pub(super) async fn create(visit: Visit, form: Fields) -> Result<Response> {
     }
     let admin = visit.admin();
     let mut change = Change::new(Section::Topics, "Create topic", "/topics").fact("Topic", &name);
+    change = change.depends_on(
+        "the brokers' default retention or cleanup policy has changed",
+        main_defaults(admin).await?,
+    );
     let mut validated = None;
     // A validation counts against the quota of partition changes, so the confirmation does not repeat it. It asks for the
     // previewed numbers instead, since the cluster's defaults may have changed.
