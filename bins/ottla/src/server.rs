@@ -1,7 +1,7 @@
 //! `ottla server-start [server.properties] [--override key=value]...`
 
 mod arguments;
-mod cluster_file;
+pub(crate) mod cluster_file;
 pub(crate) mod container;
 mod failure;
 pub(crate) mod loaded_settings;

@@ -257,7 +257,7 @@ impl Broker {
     #[cfg(feature = "console")]
     #[doc(hidden)]
     pub fn node_client(&self) -> Result<ottla_client::Connector, String> {
-        crate::admin::clients::of_node(&self.admin.shared)
+        admin::clients::of_node(&self.admin.shared)
     }
 
     /// The current configuration, with its dynamic settings.

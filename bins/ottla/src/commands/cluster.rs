@@ -300,7 +300,8 @@ fn up(options: &Options, files: &[String], io: &Io) -> Result<(), String> {
         let properties = secure::read_client_properties(&options.directory)?;
         let connector = ClientConfig::new(&addresses.join(","))
             .and_then(|config| Connector::from(config).with_properties(properties.iter()));
-        let notes = setup.apply(connector.map_err(|error| error.to_string())?, true);
+        let applied = setup.apply(connector.map_err(|error| error.to_string())?, true);
+        let notes = applied.map(|it| it.notes);
         io.err.text(
             notes.map_err(|error| {
                 format!("{error}\nThe cluster runs. Use `ottla apply` to go on.")

@@ -9,9 +9,11 @@ use std::{
 };
 
 use ottla_broker::Broker;
-use ottla_cli::{Setup, SetupError};
+use ottla_cli::Setup;
+use ottla_client::{Admin, Connector};
+use ottla_types::system_topics::is_of_users;
 use tokio::{task::spawn_blocking, time::sleep};
-use tracing::{error, info};
+use tracing::{error, info, warn};
 
 use super::failure::Failure;
 use crate::environment::Environment;
@@ -23,7 +25,7 @@ const LOGGER: &str = "ottla::apply";
 const PAUSE: Duration = Duration::from_secs(2);
 
 /// A file that is not applied yet.
-pub(super) struct Pending {
+pub(crate) struct Pending {
     setup: Arc<Setup>,
     /// The node is not ready while this is set.
     pub(super) is_pending: Arc<AtomicBool>,
@@ -31,7 +33,7 @@ pub(super) struct Pending {
 
 impl Pending {
     /// Reads the file, if the environment names one.
-    pub(super) fn read(environment: &Environment) -> Result<Option<Self>, Failure> {
+    pub(crate) fn read(environment: &Environment) -> Result<Option<Self>, Failure> {
         let Some(path) = environment.get(VARIABLE) else {
             return Ok(None);
         };
@@ -45,7 +47,7 @@ impl Pending {
         }))
     }
 
-    /// Applies the file in the background, and tries again until that succeeds.
+    /// Applies the file in the background, and tries again after a failure.
     pub(super) fn apply(self, broker: &Broker) -> Result<(), Failure> {
         let config = broker.config();
         if !config.identity.roles.broker {
@@ -59,29 +61,53 @@ impl Pending {
         })?;
         let is_alone = ottla_quorum::is_sole_voter(&config);
         broker.runtime().spawn(async move {
-            let mut logged = String::new();
-            loop {
-                let (setup, connector) = (Arc::clone(&self.setup), connector.clone());
-                let attempt = spawn_blocking(move || setup.apply(connector, is_alone)).await;
-                let outcome = attempt.map(|it| it.map_err(|error: SetupError| error.to_string()));
-                match outcome.unwrap_or_else(|error| Err(error.to_string())) {
-                    Ok(notes) => {
-                        notes.lines().for_each(|line| info!(target: LOGGER, "{line}"));
-                        self.is_pending.store(false, Ordering::Relaxed);
-                        return info!(target: LOGGER, "The cluster matches the file in {VARIABLE}.");
-                    }
-                    Err(reason) if reason != logged => {
-                        error!(target: LOGGER, "The node is not ready until the file in {VARIABLE} can be applied:");
-                        for line in reason.lines().filter(|it| !it.is_empty()) {
-                            error!(target: LOGGER, "{line}");
-                        }
-                        logged = reason;
-                    }
-                    Err(_same) => {}
-                }
-                sleep(PAUSE).await;
-            }
+            self.run(connector, is_alone).await;
+            self.is_pending.store(false, Ordering::Relaxed);
         });
         Ok(())
+    }
+
+    async fn run(&self, connector: Connector, is_alone: bool) {
+        let mut logged = String::new();
+        loop {
+            let (setup, client) = (Arc::clone(&self.setup), connector.clone());
+            let attempt =
+                spawn_blocking(move || setup.apply(client, is_alone).map_err(|it| it.to_string()));
+            match attempt.await.unwrap_or_else(|error| Err(error.to_string())) {
+                Ok(applied) => {
+                    for line in lines(&applied.plan).chain(lines(&applied.notes)) {
+                        info!(target: LOGGER, "{line}");
+                    }
+                    return info!(target: LOGGER, "The cluster matches the file in {VARIABLE}.");
+                }
+                Err(reason) if reason != logged => {
+                    error!(target: LOGGER, "The file in {VARIABLE} is not applied:");
+                    lines(&reason).for_each(|line| error!(target: LOGGER, "{line}"));
+                    logged = reason;
+                }
+                // A cluster that is in use must not become unready because it has drifted from the file.
+                Err(_same) if has_topics(&connector).await => {
+                    return warn!(target: LOGGER, "The node goes on without the file in {VARIABLE}, since the cluster has topics.");
+                }
+                Err(_same) => {}
+            }
+            sleep(PAUSE).await;
+        }
+    }
+}
+
+fn lines(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().filter(|it| !it.is_empty())
+}
+
+async fn has_topics(connector: &Connector) -> bool {
+    match Admin::new(connector.clone()).list_topics().await {
+        Ok(topics) => topics
+            .iter()
+            .any(|it| is_of_users(&it.name) && !it.name.starts_with('_')),
+        Err(error) => {
+            warn!(target: LOGGER, "The topics cannot be listed: {error}");
+            false
+        }
     }
 }

@@ -237,7 +237,7 @@ fn one_refused_change_keeps_all_others_from_running() {
 #[test]
 fn each_loss_needs_consent_and_is_named() {
     let secured = Secured::up(1);
-    let first = "topics: {keyed: {partitions: 1}, plain: {partitions: 1, config: {segment.ms: 1d}}}\nusers: {a: {password: {env: A}}}";
+    let first = "topics: {keyed: {partitions: 1}, plain: {partitions: 1, config: {segment.ms: 1d}}}\nusers: {a: {password: {env: A}, produce: [t]}}";
     secured.apply("admin", first, "--execute").ok();
     finish(&mut secured.command("admin", "produce keyed -k k"), "v\n").ok();
     finish(&mut secured.command("admin", "produce plain"), "v\n").ok();
@@ -256,7 +256,10 @@ fn each_loss_needs_consent_and_is_named() {
             "brokers: {config: {log.retention.ms: 1d}}",
             "inherit retention.ms: keyed, plain",
         ),
-        ("users: {a: {password: {env: B}}}", "old password"),
+        (
+            "users: {a: {password: {env: B}, produce: [t]}}",
+            "old password",
+        ),
     ] {
         assert_refused(&secured.apply("admin", text, "--execute"), words);
     }
@@ -265,7 +268,7 @@ fn each_loss_needs_consent_and_is_named() {
     secured
         .apply(
             "admin",
-            "users: {a: {password: {env: B}}}",
+            "users: {a: {password: {env: B}, produce: [t]}}",
             "--execute --accept-loss",
         )
         .ok();
@@ -369,4 +372,68 @@ fn ordinary_variants_of_a_file_give_the_same_plan() {
     }
     assert_refused(&cluster.run("apply /dev/zero -b {B}"), "limit of 16 MiB");
     assert_refused(&plan(b"users: {a: {produce: [t]}}"), "no authorizer");
+}
+
+#[test]
+fn a_topic_sets_its_own_retention_before_the_default_shrinks() {
+    let cluster = Cluster::start(1);
+    cluster.run("topics create ledger -b {B}").ok();
+    let text =
+        "brokers: {config: {log.retention.ms: 1s}}\ntopics: {ledger: {config: {retention.ms: -1}}}";
+    fs::write(cluster.directory().join("f"), text).unwrap();
+    cluster.run("apply f --execute -b {B}").ok();
+    let log = "data-1/__cluster_metadata-0/00000000000000000000.log";
+    let records = cluster
+        .run(&format!(
+            "dump-log --cluster-metadata-decoder --files {log}"
+        ))
+        .ok();
+    let [own, default] =
+        ["\"retention.ms\"", "\"log.retention.ms\""].map(|key| records.find(key).unwrap());
+    assert!(own < default, "{records}");
+}
+
+#[test]
+fn a_default_needs_consent_if_it_can_reach_hidden_or_deleted_topics() {
+    let secured = Secured::up(1);
+    let file = "topics: {t: }\nusers: {ops: {password: {env: OPS}}}\nacls: [{principal: 'User:ops', resource: cluster, operations: [All]}]";
+    secured.apply("admin", file, "--execute").ok();
+    secured.log_in("ops", "ops");
+    assert_refused(
+        &secured.apply(
+            "ops",
+            "brokers: {config: {log.retention.ms: 1s}}",
+            "--execute",
+        ),
+        "cannot list",
+    );
+    secured.run("admin", "topics delete t").ok();
+    let shorter = "brokers: {config: {ottla.deleted.topic.retention.ms: 0}}";
+    assert_refused(
+        &secured.apply("admin", shorter, "--execute"),
+        "erased sooner",
+    );
+}
+
+#[test]
+fn pruning_spares_the_rights_of_an_absent_section() {
+    let secured = Secured::up(1);
+    let rights = "users: {a: {produce: [a.x]}}\nacls: [{principal: 'User:*', resource: topic, name: a.y, operations: [Read], permission: deny}]";
+    secured.apply("admin", rights, "--execute").ok();
+    for (section, removed, kept) in [
+        ("users: {}", "User:a", "User:*"),
+        ("acls: []", "User:*", "User:a"),
+    ] {
+        let plan = secured
+            .apply("admin", &format!("owns: [a.]\n{section}"), "--prune")
+            .ok();
+        assert!(plan.contains(removed) && !plan.contains(kept), "{plan}");
+    }
+}
+
+#[test]
+fn the_nodes_keep_their_user_although_they_are_not_connected() {
+    let cluster = Cluster::up_with("--nodes 1 --secure", "ottla.schema.registry.listener=");
+    let ran = cluster.run("users delete node -b {B} --command-config client.properties");
+    assert_refused(&ran, "The nodes log in to each other");
 }

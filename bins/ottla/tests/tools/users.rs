@@ -87,6 +87,14 @@ fn acls_are_granted_listed_and_revoked_by_principal() {
         ("--principal User:a --operation Read --force", "--operation"),
         ("--principal User:a", "--force"),
         ("User:a --force", "unexpected"),
+        (
+            "--principal User:a --resource-pattern-type prefixed --force",
+            "No ACL of User:a",
+        ),
+        (
+            "--principal User:a --cluster --resource-pattern-type any --force",
+            "--cluster",
+        ),
     ] {
         assert_refused(&run(&format!("acls revoke {line}")), words);
     }

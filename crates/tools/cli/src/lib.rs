@@ -40,6 +40,6 @@ pub use properties::given::check_client_file;
 pub use shared::runtime::heed_hang_up;
 pub use spelling::{complete_word, respell};
 pub use tools::{
-    Setup, SetupError, TOOLS, Tool, broker_api_versions, console_consumer, console_producer,
-    dump_log, storage, tool_for, topics,
+    Applied, Setup, SetupError, TOOLS, Tool, broker_api_versions, console_consumer,
+    console_producer, dump_log, storage, tool_for, topics,
 };

@@ -95,7 +95,7 @@ pub(crate) fn definition(name: &str) -> Option<&'static Definition> {
     definitions.find(|it| it.name == name)
 }
 
-pub use apply::{Setup, SetupError};
+pub use apply::{Applied, Setup, SetupError};
 
 /// Declares [`TOOLS`] and [`DEFINITIONS`] from one list.
 macro_rules! tools {

@@ -36,6 +36,7 @@ use ottla_types::text::Escaped;
 pub use read::{MAX_BYTES, Mistake};
 pub use rights::{operation_name, resource_text};
 pub use settings::{canonical, is_managed, with_unit};
+pub use write::beyond_short_forms;
 
 /// The JSON Schema of the file, for editors.
 pub const SCHEMA: &str = include_str!("cluster_file/schema.json");
@@ -62,6 +63,8 @@ pub struct ClusterFile {
     pub users: Option<BTreeMap<String, User>>,
     /// The rights of the sections `users` and `acls`.
     pub acls: Option<BTreeSet<Acl>>,
+    /// Whether there is a section `acls`.
+    pub has_acl_section: bool,
     /// The quotas of the sections `users` and `quotas`.
     pub quotas: BTreeMap<QuotaEntity, Limits>,
     /// Whether there is a section `quotas`.

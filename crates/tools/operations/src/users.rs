@@ -6,9 +6,9 @@ use std::{
 };
 
 use ottla_client::{
-    Admin, ClientError, ErrorCode,
+    Admin, ClientError, ConfigResource, ErrorCode,
     admin::{
-        acls::{Acl, AclFilter, Permission, exact_filter, per_request},
+        acls::{Acl, AclFilter, AclOperation, Permission, ResourceType, exact_filter, per_request},
         credentials::{ScramChange, ScramMechanism},
         quotas::{EntityType, Quotas},
         tokens::{DelegationToken, Principal},
@@ -236,6 +236,9 @@ pub struct Indispensable {
     pub caller: Option<Login>,
     /// The logins with which the nodes are connected to the brokers. Apache Kafka does not reveal them.
     pub nodes: BTreeSet<Login>,
+    /// Set if the nodes log in with SCRAM, and none of them is connected. It has the principals that are not theirs by
+    /// their ACLs: they have some, but none that allows ClusterAction.
+    ordinary: Option<BTreeSet<String>>,
 }
 
 impl Indispensable {
@@ -251,7 +254,7 @@ impl Indispensable {
                 principal: format!("User:{name}"),
                 address: None,
             }),
-            nodes: BTreeSet::new(),
+            ..Self::default()
         };
         probe.clone_into(&mut connector.config.client_id);
         let clients = match Listing::load(&Admin::new(connector)).await {
@@ -272,6 +275,22 @@ impl Indispensable {
                 found.nodes.insert(login);
             }
         }
+        if found.nodes.is_empty() && nodes_use_scram(admin).await? {
+            let acls = admin
+                .enforced_acls(&AclFilter::default())
+                .await?
+                .unwrap_or_default();
+            let mut ordinary = BTreeSet::from_iter(acls.iter().map(|it| it.principal.clone()));
+            for acl in acls
+                .iter()
+                .filter(|it| it.resource_type == ResourceType::CLUSTER)
+            {
+                if [AclOperation::ALL, AclOperation::CLUSTER_ACTION].contains(&acl.operation) {
+                    ordinary.remove(&acl.principal);
+                }
+            }
+            found.ordinary = Some(ordinary);
+        }
         Ok(found)
     }
 
@@ -281,15 +300,36 @@ impl Indispensable {
         self.caller.iter().any(|it| it.is_user(name))
     }
 
-    /// The reason why the user `name` must keep the password, if the nodes log in with it.
+    /// The reason why the user `name` must keep the password, if the nodes log in with it or may do so.
     #[must_use]
     pub fn node_refusal(&self, name: &str) -> Option<String> {
-        self.nodes.iter().any(|it| it.is_user(name)).then(|| {
+        let shown = Escaped(name);
+        if self.nodes.iter().any(|it| it.is_user(name)) {
+            return Some(format!(
+                "The nodes log in to each other as {shown}, so replication would stop. Switch them to another user first."
+            ));
+        }
+        (!self.ordinary.as_ref()?.contains(&format!("User:{name}"))).then(|| {
             format!(
-                "The nodes log in to each other as {}, so replication would stop. Switch them to another user first.",
-                Escaped(name)
+                "The nodes log in to each other with SCRAM, and {shown} may be their user. Replication would then stop. If their \
+                 sasl.jaas.config names another user, make this change with `ottla users` and --force."
             )
         })
+    }
+}
+
+/// Whether the brokers log in to each other with SCRAM, as far as the caller may know. A single broker logs in to itself.
+async fn nodes_use_scram(admin: &Admin) -> Result<bool> {
+    const KEY: &str = "sasl.mechanism.inter.broker.protocol";
+    let [first, ..] = &admin.brokers().await?[..] else {
+        return Ok(false);
+    };
+    match admin
+        .config_values(ConfigResource::broker(first.id), &[KEY])
+        .await
+    {
+        Err(error) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => Ok(true),
+        values => Ok(values?.get(KEY).is_some_and(|it| it.starts_with("SCRAM"))),
     }
 }
 

@@ -54,6 +54,9 @@ pub(super) fn check(arguments: &Arguments, report: &mut Report) -> Option<Node> 
     const REST: &str = "Everything else, since the configuration cannot be read.";
     let (environment, system) = (Environment::read(), System::from_environment());
     let is_container = container::is_configured_by(&environment);
+    if let Err(failure) = server::cluster_file::Pending::read(&environment) {
+        report.advise(Kind::Obstacle, failure.reason, "Correct the cluster file.");
+    }
     let sources = server::sources(arguments.file.as_deref(), &arguments.overrides, environment);
     let Ok(sources) = sources.inspect_err(|reason| {
         report.advise(

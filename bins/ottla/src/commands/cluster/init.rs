@@ -33,7 +33,7 @@ const USUAL_REPLICAS: usize = 3;
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct Hosts {
-    /// The DNS name or IP address of each host. The first three are also controllers
+    /// The DNS name or IP address of each host. The first three are also controllers, or the first of two
     #[arg(value_name = "HOST", required = true, value_delimiter = ',', value_parser = host)]
     hosts: Vec<String>,
     /// The rack or zone of each host, in the same order
@@ -112,9 +112,10 @@ pub(super) fn init(options: &Options, given: &Hosts, io: &Io) -> Result<(), Stri
         return Err("--nodes does not apply to init. Each host gets one node.".to_owned());
     }
     let port = options.port.unwrap_or(DEFAULT_PORT);
-    if port == 0 || port == u16::MAX {
+    let console = crate::server::ADMIN_ADDRESS.port();
+    if [0, u16::MAX, console - 1, console].contains(&port) {
         return Err(format!(
-            "--port {port} cannot be used. Clients use that port, and the controllers the next one."
+            "--port {port} cannot be used. Clients use that port, the controllers the next one, and the console {console}."
         ));
     }
     let directory = match options.directory == default_directory() {

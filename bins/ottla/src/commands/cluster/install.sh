@@ -5,6 +5,8 @@ set -eu
 config= data= cluster_id=
 cd "$(dirname "$0")"
 
+command -v ottla >/dev/null || { echo "Install Ottla first: there is no ottla on the PATH." >&2; exit 1; }
+
 # The user of the Debian package runs the server, if it exists.
 owner=$(id -un)
 if [ "$owner" = root ] && id ottla >/dev/null 2>&1; then owner=ottla; fi

@@ -105,7 +105,15 @@ impl Session {
             setup: setup.map_err(|error: ClientError| error.to_string())?,
             description,
         };
-        Io::process().err.text(session.apply()?);
+        let err = Io::process().err;
+        match session.apply() {
+            Ok(notes) => err.text(notes),
+            // The caller's message has one line.
+            Err(plan) => {
+                err.line(plan);
+                return Err("the cluster file cannot be applied".to_owned());
+            }
+        }
         Ok(session)
     }
 
@@ -115,7 +123,7 @@ impl Session {
             (self.setup.as_ref()).map(|(setup, connector)| setup.apply(connector.clone(), true));
         applied
             .transpose()
-            .map(Option::unwrap_or_default)
+            .map(|it| it.unwrap_or_default().notes)
             .map_err(|error| error.to_string())
     }
 

@@ -49,9 +49,15 @@ fn a_test_broker_applies_the_file_at_its_start_and_after_a_reset() {
         out.lines().last().unwrap().contains("\"leader\":1"),
         "{out}"
     );
+    let without_password = run("", &format!("test-broker --secure --apply {path} -- true"));
+    assert!(
+        without_password.err.contains("are absent: shop.checkout"),
+        "{without_password:?}"
+    );
+    fs::write(&path, "topics: {a.b: , a_b: }").unwrap();
     assert_refused(
-        &run("", &format!("test-broker --secure --apply {path}")),
-        "CHECKOUT_PASSWORD is not set",
+        &run("", &format!("test-broker --apply {path} -- true")),
+        "\nerror: ",
     );
 }
 

@@ -7,13 +7,21 @@ use std::{
 
 use ottla_client::{
     Admin, ClientError, ConfigEntry, ConfigResource, ErrorCode, TopicMetadata, TopicPartition,
-    admin::{groups::GroupFilter, partitions::OngoingReassignment, quotas::QuotaEntity},
+    admin::{
+        acls::{AclFilter, PatternType, ResourceType},
+        groups::GroupFilter,
+        partitions::OngoingReassignment,
+        quotas::QuotaEntity,
+    },
 };
 use ottla_operations::{
     cluster_file::{Limits, Settings, Subject, Topic, canonical, is_managed},
     deleted::HeldRetention,
 };
 use ottla_types::system_topics::{OWNER, SystemTopic, is_of_users};
+
+use super::random::random_uuid;
+use crate::java::exception::Exception;
 
 type Result<T> = std::result::Result<T, ClientError>;
 
@@ -60,6 +68,28 @@ fn own_settings(subject: &Subject, resource: &ConfigResource, entries: &[ConfigE
         Some((it.name.clone(), value))
     });
     values.collect()
+}
+
+/// Whether the user's rights may hide topics, which Metadata omits silently.
+///
+/// This asks for a name that no ACL mentions, and for one within each pattern that an ACL has.
+pub(crate) async fn may_hide_topics(admin: &Admin) -> std::result::Result<bool, Exception> {
+    let filter = AclFilter {
+        resource_type: ResourceType::TOPIC,
+        ..AclFilter::default()
+    };
+    let acls = match admin.enforced_acls(&filter).await {
+        Err(error) if is_denied(&error) => return Ok(true),
+        acls => acls?.unwrap_or_default(),
+    };
+    let unused = random_uuid()?.to_string();
+    let names = acls.into_iter().map(|acl| match acl.pattern_type {
+        PatternType::PREFIXED => format!("{}{unused}", acl.resource_name),
+        _ => acl.resource_name,
+    });
+    let names = BTreeSet::from_iter(names.chain([unused.clone()]).map(Arc::from));
+    let metadata = admin.describe_partitions(&Vec::from_iter(names)).await?;
+    Ok((metadata.topics.values()).any(|it| it.error == ErrorCode::TOPIC_AUTHORIZATION_FAILED))
 }
 
 /// Reads the topics whose names are `selected`.

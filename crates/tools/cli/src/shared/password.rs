@@ -1,6 +1,6 @@
 //! Reads a password from a place that the process list does not show.
 
-use std::{env, path::Path};
+use std::{env, fs::File, io::Read, path::Path};
 
 use ottla_client::Secret;
 use ottla_operations::cluster_file::Password;
@@ -50,9 +50,19 @@ pub(crate) fn of(source: &Password) -> Result<Secret, Unavailable> {
             Err(Unavailable::File(path.as_path().into()))
         }
         Password::File(path) => {
-            of_text(&input::read_text(&path.to_string_lossy()).map_err(Unavailable::Unreadable)?)
+            let name = path.to_string_lossy();
+            let file = File::open(path)
+                .map_err(|it| Unavailable::Unreadable(Exception::of_file(&name, &it)))?;
+            of_stream(file, &name)
         }
     }
+}
+
+/// The password that is the content of the stream `name`.
+pub(crate) fn of_stream(stream: impl Read, name: &str) -> Result<Secret, Unavailable> {
+    // UTF-16 takes twice the bytes. A longer stream is cut, and is then still too long.
+    let text = input::read_all(stream.take(4 * MAX_BYTES as u64), name);
+    of_text(&text.map_err(Unavailable::Unreadable)?)
 }
 
 /// The password in `text`, without the line ends that an editor or `echo` has added.

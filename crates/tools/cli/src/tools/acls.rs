@@ -185,7 +185,18 @@ async fn remove_all_of(
     answers: Answers,
     io: &Io,
 ) -> Result<(), ToolError> {
-    let existing = selected_acls(admin, parsed).await?;
+    let mut existing = selected_acls(admin, parsed).await?;
+    let pattern_type = selection::pattern_type(parsed)?;
+    if parsed.has("cluster") && pattern_type != PatternType::LITERAL {
+        return Err(ToolError::usage(
+            "--cluster has only literal ACLs. Leave --resource-pattern-type out.",
+        ));
+    }
+    if parsed.has("resource-pattern-type")
+        && matches!(pattern_type, PatternType::LITERAL | PatternType::PREFIXED)
+    {
+        existing.retain(|it| it.pattern_type == pattern_type);
+    }
     let mut acls = Vec::new();
     let mut lines = String::new();
     for principal in BTreeSet::from_iter(principals(parsed, "principal", &io.err)?) {
@@ -221,7 +232,7 @@ async fn remove_all_of(
         ));
         let (is_confirmed, _) = confirm(answers, io.interactive).await?;
         if !is_confirmed {
-            return Ok(());
+            return Err(ToolError::terse("Nothing was removed."));
         }
         lines.clear();
     }
@@ -286,7 +297,10 @@ async fn confirm(mut answers: Answers, is_interactive: bool) -> Result<(bool, An
     let read = tokio::task::spawn_blocking(move || {
         let mut line = String::new();
         answers.read_line(&mut line)?;
-        Ok((line.trim().eq_ignore_ascii_case("y"), answers))
+        let is_yes = ["y", "yes"]
+            .iter()
+            .any(|it| line.trim().eq_ignore_ascii_case(it));
+        Ok((is_yes, answers))
     });
     let read = read
         .await

@@ -23,7 +23,7 @@ use clap::{Args, CommandFactory as _, Parser};
 use ottla_client::Admin;
 use ottla_operations::cluster_file::{ClusterFile, MAX_BYTES};
 use ottla_types::text::{Escaped, counted};
-pub use setup::{Setup, SetupError};
+pub use setup::{Applied, Setup, SetupError};
 use tokio::time::{Instant, sleep};
 
 use crate::{
@@ -75,7 +75,7 @@ struct Choices {
     /// Accept the changes that lose records, settings or access
     #[arg(long)]
     accept_loss: bool,
-    /// For a trial cluster: use no more replicas than it has brokers, and leave out the ACLs if it has no authorizer
+    /// For a trial cluster: use no more replicas than it has brokers, leave out the ACLs if it has no authorizer, and set only new users' available passwords
     #[arg(long)]
     fit: bool,
     /// The format of the plan
@@ -112,7 +112,9 @@ fn read(paths: &[String]) -> Result<ClusterFile, Exception> {
         let mut bytes = Vec::new();
         File::open(path)
             .and_then(|it| it.take(MAX_BYTES as u64 + 1).read_to_end(&mut bytes))
-            .map_err(|error| Exception::of_file(path, &error))?;
+            .map_err(|error| {
+                Exception::illegal_argument(format!("{} cannot be read: {error}", Escaped(path)))
+            })?;
         if bytes.len() > MAX_BYTES {
             let limit = MAX_BYTES >> 20;
             let text = format!("{} is larger than the limit of {limit} MiB.", Escaped(path));
@@ -209,7 +211,7 @@ async fn apply(
         return Err(Exception::illegal_argument(
             "Nothing has changed, because the plan has losses.",
         )
-        .with_remedy("Add --accept-loss if they are intended."));
+        .with_remedy("If they are intended, run `ottla apply` with --execute --accept-loss."));
     } else {
         let options = if lacks_consent {
             "--execute --accept-loss"

@@ -3,16 +3,12 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     ffi::OsString,
-    sync::Arc,
 };
 
 use clap::{CommandFactory as _, Parser, builder::NonEmptyStringValueParser};
 use ottla_client::{
-    Admin, ClientError, ErrorCode,
-    admin::{
-        acls::{Acl, AclFilter, PatternType, ResourceType},
-        credentials::ScramMechanism,
-    },
+    Admin, ClientError,
+    admin::{acls::AclFilter, credentials::ScramMechanism},
 };
 use ottla_operations::{
     cluster_file::{ClusterFile, Owns, Password, SCHEMA, User},
@@ -25,7 +21,7 @@ use crate::{
     io::Io,
     java::exception::Exception,
     print::report,
-    shared::{cluster_state, connect, random::random_uuid, runtime},
+    shared::{cluster_state, connect, runtime},
 };
 
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
@@ -98,10 +94,10 @@ impl Export<'_> {
         file.owns = owns.clone();
         let acls = admin.enforced_acls(&AclFilter::default()).await;
         if let Some(acls) = self.permitted("ACLs", acls)?.flatten() {
-            if owns.covers("") {
-                self.refuse_hidden_topics(&acls).await?;
-            }
             file.acls = Some(acls.into_iter().filter(|it| owns.covers_acl(it)).collect());
+        }
+        if owns.covers("") && cluster_state::may_hide_topics(admin).await? {
+            return Err(incomplete("some topics"));
         }
         let topics = cluster_state::topics(admin, |name| owns.covers(name)).await;
         let topics = topics.map_err(report::own_words)?.found.into_iter();
@@ -157,29 +153,6 @@ impl Export<'_> {
             "note: The file leaves out {part}, which you cannot list."
         ));
         Ok(())
-    }
-
-    /// Metadata silently omits the topics that a user may not describe. So this asks for a name that no ACL mentions, and
-    /// for one within each pattern that an ACL has.
-    async fn refuse_hidden_topics(&self, acls: &[Acl]) -> Result<(), Exception> {
-        let unused = random_uuid()?.to_string();
-        let of_topics = acls
-            .iter()
-            .filter(|it| it.resource_type == ResourceType::TOPIC);
-        let names = of_topics.map(|acl| match acl.pattern_type {
-            PatternType::PREFIXED => format!("{}{unused}", acl.resource_name),
-            _ => acl.resource_name.clone(),
-        });
-        let names = BTreeSet::from_iter(names.chain([unused.clone()]).map(Arc::from));
-        let metadata = self
-            .admin
-            .describe_partitions(&Vec::from_iter(names))
-            .await?;
-        match (metadata.topics.values()).any(|it| it.error == ErrorCode::TOPIC_AUTHORIZATION_FAILED)
-        {
-            true => Err(incomplete("some topics")),
-            false => Ok(()),
-        }
     }
 }
 

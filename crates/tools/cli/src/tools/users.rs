@@ -7,7 +7,11 @@ use std::{ffi::OsString, path::PathBuf};
 use clap::{Args, CommandFactory as _, Parser, Subcommand};
 use ottla_client::{
     Admin, Secret,
-    admin::{credentials::ScramMechanism, quotas::EntityType},
+    admin::{
+        acls::{AclFilter, Permission},
+        credentials::ScramMechanism,
+        quotas::EntityType,
+    },
 };
 use ottla_operations::{
     cluster_file::Password,
@@ -24,7 +28,7 @@ use crate::{
     io::Io,
     java::exception::Exception,
     print::{output::Format, report},
-    shared::{connect, input, password, random::random_uuid, runtime},
+    shared::{connect, password, random::random_uuid, runtime},
 };
 
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
@@ -85,6 +89,9 @@ enum Action {
     Password {
         /// The name, without User:
         name: String,
+        /// Go on although the nodes may log in as this user
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         source: Source,
         #[command(flatten)]
@@ -97,6 +104,9 @@ enum Action {
         /// Only show the things that would be deleted
         #[arg(long)]
         dry_run: bool,
+        /// Go on although the nodes may log in as this user
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         connection: connect::Connection,
     },
@@ -151,10 +161,7 @@ impl Source {
             return Ok(password::of(&source)?);
         }
         if !io.interactive {
-            return Ok(password::of_text(&input::read_all(
-                &mut io.input,
-                "standard input",
-            )?)?);
+            return Ok(password::of_stream(&mut io.input, "standard input")?);
         }
         let ask = |prompt| {
             rpassword::prompt_password(prompt).map_err(|it| Exception::of_file("the terminal", &it))
@@ -192,8 +199,15 @@ async fn perform(
             let mechanism = mechanism.unwrap_or_else(|| users::default_mechanism(admin));
             create(admin, name, like.as_deref(), mechanism, password, io).await
         }
-        Action::Password { name, .. } => change_password(admin, name, password, io).await,
-        Action::Delete { name, dry_run, .. } => delete(admin, name, *dry_run, io).await,
+        Action::Password { name, force, .. } => {
+            change_password(admin, name, password, *force, io).await
+        }
+        Action::Delete {
+            name,
+            dry_run,
+            force,
+            ..
+        } => delete(admin, name, *dry_run, *force, io).await,
     }
 }
 
@@ -223,12 +237,14 @@ async fn find(admin: &Admin, name: &str) -> Result<Account, Exception> {
     )))
 }
 
-async fn indispensable(admin: &Admin, name: &str) -> Result<Indispensable, Exception> {
-    let logins = Indispensable::load(admin, &format!("ottla-users-{}", random_uuid()?)).await?;
-    match logins.node_refusal(name) {
-        Some(reason) => Err(Exception::illegal_argument(reason)),
-        None => Ok(logins),
-    }
+async fn indispensable(admin: &Admin) -> Result<Indispensable, Exception> {
+    Ok(Indispensable::load(admin, &format!("ottla-users-{}", random_uuid()?)).await?)
+}
+
+/// Fails if the nodes may log in as `name`, unless that `is_accepted`.
+fn spare_nodes(logins: &Indispensable, name: &str, is_accepted: bool) -> Result<(), Exception> {
+    let refusal = logins.node_refusal(name).filter(|_| !is_accepted);
+    refusal.map_or(Ok(()), |it| Err(Exception::illegal_argument(it)))
 }
 
 async fn create(
@@ -255,6 +271,12 @@ async fn create(
     // The password comes last, so that a command that has failed can be repeated.
     if let Some(model) = like {
         let mut account = find(admin, model).await?;
+        if account.acls.is_empty() && admin.enforced_acls(&AclFilter::default()).await?.is_some() {
+            return Err(Exception::illegal_argument(format!(
+                "{} has no ACLs to copy. If it is a super user, create the new user without --like, and add it to super.users.",
+                Escaped(model)
+            )));
+        }
         let unknown = "--like needs DescribeConfigs on the cluster, to read the quotas.";
         let all_quotas = account
             .quotas
@@ -290,6 +312,7 @@ async fn change_password(
     admin: &Admin,
     name: &str,
     password: &Secret,
+    is_forced: bool,
     io: &Io,
 ) -> Result<(), Exception> {
     let Some(mechanisms) = users::credentials(admin).await?.remove(name) else {
@@ -299,7 +322,8 @@ async fn change_password(
             shell_word(name)
         )));
     };
-    let is_own = indispensable(admin, name).await?.is_caller(name);
+    let logins = indispensable(admin).await?;
+    spare_nodes(&logins, name, is_forced)?;
     // A change of the caller's own credential ends its connections, so that one goes last.
     let mut mechanisms = Vec::from_iter(mechanisms);
     mechanisms.sort_by_key(|it| *it == users::default_mechanism(admin));
@@ -309,21 +333,42 @@ async fn change_password(
         "Changed the password of {} for {names}.",
         Escaped(name)
     ));
-    if is_own {
+    if logins.is_caller(name) {
         io.err.line("note: That is your own login. Put the new password into your profile or properties file.");
     }
     Ok(())
 }
 
-async fn delete(admin: &Admin, name: &str, is_dry_run: bool, io: &Io) -> Result<(), Exception> {
+async fn delete(
+    admin: &Admin,
+    name: &str,
+    is_dry_run: bool,
+    is_forced: bool,
+    io: &Io,
+) -> Result<(), Exception> {
     let account = find(admin, name).await?;
-    if indispensable(admin, name).await?.is_caller(name) {
+    if account.mechanisms.is_empty()
+        && account
+            .acls
+            .iter()
+            .any(|it| it.permission == Permission::DENY)
+    {
+        return Err(Exception::illegal_argument(format!(
+            "{} has no password here, so it can still log in by other means, and would gain access without its DENY. \
+             To remove its ACLs anyway, run `ottla acls revoke --principal {}`.",
+            Escaped(name),
+            shell_word(&format!("User:{name}"))
+        )));
+    }
+    let logins = indispensable(admin).await?;
+    if logins.is_caller(name) {
         let text = format!(
             "You are logged in as {}. Delete it as another user.",
             Escaped(name)
         );
         return Err(Exception::illegal_argument(text));
     }
+    spare_nodes(&logins, name, is_forced || account.mechanisms.is_empty())?;
     let tokens = users::tokens(admin, name).await?;
     let parts = show::parts(&account, tokens.as_deref());
     if is_dry_run {

@@ -29,6 +29,12 @@ pub const MAX_BYTES: usize = 16 << 20;
 pub(super) const MAX_DEPTH: usize = 16;
 /// The most keys and values of a file, with its aliases expanded.
 const MAX_NODES: usize = 1_000_000;
+/// The most ACLs of all files, with their short forms expanded.
+const MAX_ACLS: usize = 250_000;
+/// The longest string of the protocol.
+const MAX_NAME_BYTES: usize = 32_767;
+
+const PASSWORD_FORMS: &str = "A password is either {env: NAME}, without a $, or {file: PATH}.";
 
 /// A mistake in a file. The text names the file, and the line if there is one.
 #[derive(Debug, thiserror::Error)]
@@ -73,8 +79,7 @@ fn parse(text: &str) -> Result<Document> {
         with_snippet: false,
     };
     let document = serde_saphyr::from_str_with_options::<Option<Document>>(text, options)
-        .map_err(|it| it.render_with_formatter(&UserMessageFormatter))
-        .map_err(|it| Mistake(Escaped(it).to_string()))?;
+        .map_err(|error| explain(&error, text))?;
     match document.unwrap_or_default() {
         Document {
             owns: None,
@@ -89,6 +94,38 @@ fn parse(text: &str) -> Result<Document> {
         )),
         document => Ok(document),
     }
+}
+
+/// Words an error of the YAML library for people, without the text of a line that may have a password.
+fn explain(error: &serde_saphyr::Error, text: &str) -> Mistake {
+    let number = error.location().map_or(0, |it| it.line());
+    let line = (1..).zip(text.lines()).find(|(it, _)| *it == number);
+    let line = line.map_or("", |(_, line)| line);
+    let expected = match error.original_error() {
+        serde_saphyr::Error::Unexpected { expected, .. } => *expected,
+        _ => "",
+    };
+    let advice = match expected {
+        _ if line.contains("password:") => {
+            return Mistake(format!(
+                "There is a mistake in line {number}. {PASSWORD_FORMS}"
+            ));
+        }
+        _ if line.contains(|it: char| it.is_whitespace() && it != ' ') => {
+            " The line has a tab or an unusual space."
+        }
+        "mapping start" => " Keys with values belong there, as in {name: value}.",
+        "sequence start" => " A list belongs there, as in [a, b].",
+        "string scalar" => {
+            " One value belongs there. Put a list of a setting in quotes, as in \"compact,delete\"."
+        }
+        _ if line.contains('*') => " Put a name that begins with * in quotes.",
+        _ => "",
+    };
+    Mistake(format!(
+        "{}.{advice}",
+        Escaped(error.render_with_formatter(&UserMessageFormatter))
+    ))
 }
 
 struct Reader<'a> {
@@ -125,6 +162,7 @@ impl Reader<'_> {
             self.state.users.get_or_insert_default().extend(users);
         }
         if let Some(rules) = &document.acls {
+            self.state.has_acl_section = true;
             self.state.acls.get_or_insert_default();
             rules.iter().try_for_each(|it| self.rule(it))?;
         }
@@ -138,8 +176,8 @@ impl Reader<'_> {
         read: impl Fn(&mut Self, &Text, D) -> Result<T>,
     ) -> Result<BTreeMap<String, T>> {
         let entry = |(name, body): (Text, Option<D>)| {
-            if name.value.is_empty() {
-                return Err(self.mistake(&name, "The name is empty."));
+            if name.value.is_empty() || name.value.len() > MAX_NAME_BYTES {
+                return Err(self.mistake(&name, format!("A name has 1 to {MAX_NAME_BYTES} bytes.")));
             }
             let value = read(self, &name, body.unwrap_or_default())?;
             Ok((name.value, value))
@@ -263,10 +301,7 @@ impl Reader<'_> {
             (None, Some(path)) => Ok(Password::File(
                 Path::new(&*self.file).with_file_name("").join(path),
             )),
-            _ => Err(self.mistake(
-                source,
-                "A password is either {env: NAME}, without a $, or {file: PATH}.",
-            )),
+            _ => Err(self.mistake(source, PASSWORD_FORMS)),
         }
     }
 
@@ -327,7 +362,11 @@ impl Reader<'_> {
             let places = self.state.places.entry(subject).or_default();
             places.entry(String::new()).or_insert_with(|| place.clone());
             places.entry(acl.resource_name.clone()).or_insert(place);
-            self.state.acls.get_or_insert_default().insert(acl);
+            let all = self.state.acls.get_or_insert_default();
+            all.insert(acl);
+            if all.len() > MAX_ACLS {
+                return Err(self.mistake(at, format!("The files have more than {MAX_ACLS} ACLs.")));
+            }
         }
         Ok(())
     }

@@ -148,6 +148,13 @@ fn user(login: Option<&User>, roles: Option<&Roles>, limits: Option<Value>) -> O
     ])
 }
 
+/// Those of `acls` that only the section `acls` can describe.
+#[must_use]
+pub fn beyond_short_forms(mut acls: BTreeSet<Acl>) -> BTreeSet<Acl> {
+    take_roles(&mut acls);
+    acls
+}
+
 /// Removes the ACLs that short forms stand for, and returns those forms by user.
 fn take_roles(acls: &mut BTreeSet<Acl>) -> BTreeMap<String, Roles> {
     let mut users: BTreeMap<String, Roles> = BTreeMap::new();

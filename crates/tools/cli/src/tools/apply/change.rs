@@ -49,19 +49,12 @@ impl Plan {
 
     /// The changes of each phase, in the order in which they run.
     pub(super) fn phases(&self) -> BTreeMap<Phase, Vec<&Change>> {
-        let moves = self
-            .changes
-            .iter()
-            .filter(|it| it.action.phase() == Phase::Replicas);
-        let moved = BTreeSet::from_iter(moves.map(|it| &it.subject));
         let mut phases: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for change in &self.changes {
-            let phase = match change.action.phase() {
-                Phase::Settings if change.subject == Subject::Brokers => Phase::BrokerDefaults,
-                Phase::Settings if moved.contains(&change.subject) => Phase::SettingsAfterMoves,
-                phase => phase,
-            };
-            phases.entry(phase).or_default().push(change);
+            phases
+                .entry(change.action.phase())
+                .or_default()
+                .push(change);
         }
         phases
     }
@@ -96,7 +89,7 @@ pub(super) enum Action {
         to: i16,
     },
     DeleteTopic,
-    Configure(Vec<Difference<String>>),
+    Configure(Phase, Vec<Difference<String>>),
     SetQuotas(Vec<Difference<f64>>),
     Grant(Vec<Acl>),
     Revoke(Vec<Acl>),
@@ -122,6 +115,8 @@ pub(super) struct NewPassword {
 /// user can log in, and before others are revoked. Moves come last, since they may take hours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Phase {
+    /// A topic sets its own retention or cleanup policy before the default that it has inherited so far changes.
+    SettingsBeforeDefaults,
     BrokerDefaults,
     CreateTopics,
     Settings,
@@ -130,8 +125,8 @@ pub(super) enum Phase {
     Quotas,
     Grants,
     Passwords,
-    Revocations,
     DeleteCredentials,
+    Revocations,
     Replicas,
     /// A higher `min.insync.replicas` would block writes while the new replicas catch up.
     SettingsAfterMoves,
@@ -144,7 +139,7 @@ impl Action {
             Self::AddPartitions { .. } => Phase::Partitions,
             Self::SetReplicas { .. } => Phase::Replicas,
             Self::DeleteTopic => Phase::DeleteTopics,
-            Self::Configure(_) => Phase::Settings,
+            Self::Configure(phase, _) => *phase,
             Self::SetQuotas(_) => Phase::Quotas,
             Self::Grant(_) => Phase::Grants,
             Self::Revoke(_) => Phase::Revocations,

@@ -4,8 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt as _, stream};
 use ottla_client::admin::acls::AclOperation;
-use ottla_operations::{cluster_file::Subject, deleted::DeletionPolicy};
-use ottla_types::text::{Escaped, joined};
+use ottla_operations::{
+    cluster_file::Subject,
+    deleted::{DeletionPolicy, Listing},
+};
+use ottla_types::text::{Escaped, abridged, joined};
 
 use super::{
     Job,
@@ -21,7 +24,9 @@ pub(super) async fn complete(job: &Job<'_>, plan: &mut Plan) -> Result<(), Excep
     plan.changes.sort_by(|a, b| a.subject.cmp(&b.subject));
     growth(job, plan).await;
     collisions(job, plan);
+    outside_owns(job, plan);
     deletions(job, plan).await?;
+    undeletable(job, plan).await?;
     let mut obstacles = Vec::new();
     for (phase, changes) in plan.phases() {
         for (subject, error) in submit::validate(job.admin, phase, &changes).await? {
@@ -70,6 +75,27 @@ async fn growth(job: &Job<'_>, plan: &mut Plan) {
         .await;
 }
 
+/// Names the changes that may belong to another team.
+fn outside_owns(job: &Job<'_>, plan: &mut Plan) {
+    let owns = &job.file.owns;
+    let outside = plan
+        .changes
+        .iter()
+        .filter(|change| match (&change.subject, &change.action) {
+            (Subject::Topic(name) | Subject::Group(name) | Subject::User(name), _) => {
+                !owns.covers(name)
+            }
+            (Subject::Quota(entity), _) => !owns.covers_entity(entity),
+            (_, Action::Grant(acls)) => !acls.iter().all(|it| owns.covers_acl(it)),
+            _ => false,
+        });
+    let subjects = BTreeSet::from_iter(outside.map(|it| &it.subject));
+    if !subjects.is_empty() {
+        let subjects = abridged(subjects, 5);
+        (plan.notes).push(format!("These changes reach outside `owns`, where the files cannot remove rights or prune: {subjects}."));
+    }
+}
+
 /// Refuses new topics whose names differ only in `.` and `_`. A controller sees that only once one of them exists.
 fn collisions(job: &Job<'_>, plan: &mut Plan) {
     let mut names: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
@@ -88,6 +114,33 @@ fn collisions(job: &Job<'_>, plan: &mut Plan) {
             plan.refuse(job.file, &Subject::Topic(last), reason);
         }
     }
+}
+
+/// Names the new topics whose names are those of deleted ones. Putting a topic back into a file does not undelete it.
+async fn undeletable(job: &Job<'_>, plan: &mut Plan) -> Result<(), Exception> {
+    let created = plan
+        .changes
+        .iter()
+        .filter(|it| it.action.phase() == Phase::CreateTopics);
+    let created = BTreeSet::from_iter(created.map(|it| &it.subject));
+    if created.is_empty() {
+        return Ok(());
+    }
+    let deleted = match Listing::load(job.admin).await {
+        Ok(listing) => listing.topics,
+        Err(error) if error.is_transient() => return Err(error.into()),
+        Err(_unsupported_or_denied) => Vec::new(),
+    };
+    let names = deleted.iter().map(|it| it.kept.name.to_string());
+    let names =
+        BTreeSet::from_iter(names.filter(|it| created.contains(&Subject::Topic(it.clone()))));
+    if !names.is_empty() {
+        plan.notes.push(format!(
+            "These topics are created empty. To get their deleted records back, run `ottla topics undelete` first: {}.",
+            abridged(names.iter().map(Escaped), 5)
+        ));
+    }
+    Ok(())
 }
 
 /// DeleteTopics has no `validate_only`, so this checks the right and the brokers' protection.

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::admin::{
-    acls::{Acl, AclFilter, Permission},
+    acls::{Acl, AclFilter, Permission, supported_operations},
     quotas::{EntityType, QuotaEntity},
 };
 use ottla_operations::{
-    cluster_file::{Limits, Subject},
+    cluster_file::{Limits, Subject, beyond_short_forms, operation_name, resource_text},
     user_names,
 };
 use ottla_types::text::{Escaped, abridged, counted};
@@ -52,20 +52,32 @@ fn rights(job: &Job<'_>, found: BTreeSet<Acl>, wanted: &BTreeSet<Acl>, plan: &mu
     listed.extend(wanted.iter().map(|it| it.principal.clone()));
     for (principal, granted) in by_principal(wanted.difference(&found)) {
         let subject = Subject::Rights(principal);
-        let mistakes = granted
-            .iter()
-            .filter_map(|it| acls::mistake(it, acls::FILE_ADVICE));
+        let mistakes = granted.iter().filter_map(|acl| {
+            match supported_operations(acl.resource_type).contains(&acl.operation) {
+                true => acls::mistake(acl, acls::FILE_ADVICE),
+                false => Some(format!(
+                    "{} does not apply to {}.",
+                    operation_name(acl.operation),
+                    resource_text(acl)
+                )),
+            }
+        });
         for mistake in BTreeSet::from_iter(mistakes) {
             plan.refuse(job.file, &subject, mistake);
         }
         let denies = granted.iter().any(|it| it.permission == Permission::DENY);
-        // On a cluster without rights, a DENY takes nothing from anybody whom an ACL has allowed.
+        // `lockout` covers a cluster that allows access without any ACL.
         let loss = (denies && !found.is_empty()).then(|| "A DENY takes access away.".to_owned());
         plan.add(subject, Action::Grant(granted), Vec::from_iter(loss));
     }
+    let further = beyond_short_forms(found.clone());
+    let has_section = |acl| match further.contains(acl) {
+        true => job.file.has_acl_section,
+        false => job.file.users.is_some(),
+    };
     let omitted = found.difference(wanted);
     let (removed, kept): (Vec<_>, Vec<_>) = omitted
-        .filter(|it| job.prunes || listed.contains(&it.principal))
+        .filter(|it| (job.prunes && has_section(*it)) || listed.contains(&it.principal))
         .partition(|it| owns.covers_acl(it));
     for (principal, revoked) in by_principal(removed) {
         let has = |permission| revoked.iter().any(|it| it.permission == permission);

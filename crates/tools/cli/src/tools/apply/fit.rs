@@ -1,7 +1,7 @@
 //! `--fit`: reduces the files to the parts that a trial cluster can hold.
 
 use ottla_client::{Admin, admin::acls::AclFilter};
-use ottla_operations::cluster_file::ClusterFile;
+use ottla_operations::{cluster_file::ClusterFile, users};
 use ottla_types::text::{Escaped, abridged, counted};
 
 use crate::{java::exception::Exception, shared::password};
@@ -26,23 +26,34 @@ pub(super) async fn to_cluster(
         ));
     }
     too_high.into_iter().for_each(|it| *it = brokers);
-    if file.acls.is_none() || admin.enforced_acls(&AclFilter::default()).await?.is_some() {
-        return Ok(notes);
-    }
-    if file.acls.take().is_some_and(|it| !it.is_empty()) {
+    let has_rights = file.acls.as_ref().is_some_and(|it| !it.is_empty());
+    if has_rights && admin.enforced_acls(&AclFilter::default()).await?.is_none() {
+        file.acls = None;
         notes.push(
             "The rights are left out. The cluster has no authorizer, so it allows everything."
                 .to_owned(),
         );
     }
+    if file
+        .users
+        .iter()
+        .flatten()
+        .all(|(_, it)| it.password.is_none())
+    {
+        return Ok(notes);
+    }
+    // An export lists the users of its own cluster's administrator and nodes, whose names a trial cluster may have too.
+    let existing = users::credentials(admin).await?;
     let mut skipped = Vec::new();
     for (name, user) in file.users.iter_mut().flatten() {
-        let is_absent = |source: &mut _| password::of(source).is_err_and(|it| it.is_absent());
-        skipped.extend(user.password.take_if(is_absent).map(|_| Escaped(name)));
+        let is_left_out = |source: &mut _| {
+            existing.contains_key(name) || password::of(source).is_err_and(|it| it.is_absent())
+        };
+        skipped.extend(user.password.take_if(is_left_out).map(|_| Escaped(name)));
     }
     if !skipped.is_empty() {
         notes.push(format!(
-            "These users get no password, since their variables or files are absent: {}.",
+            "No password is set for these users, since they have one, or their variables or files are absent: {}.",
             abridged(skipped, 5)
         ));
     }

@@ -51,7 +51,7 @@ pub(super) async fn check(job: &Job<'_>, plan: &mut Plan) -> Result<(), Exceptio
             (Subject::User(name), _) if !change.losses.is_empty() => {
                 let own = "This would end your own login. Run it as another user, or use `ottla users password`.";
                 let own = logins.is_caller(name).then(|| own.to_owned());
-                let reason = logins.node_refusal(name).or(own);
+                let reason = own.or_else(|| logins.node_refusal(name));
                 obstacles.extend(reason.map(|it| change::obstacle(job.file, &change.subject, it)));
             }
             _ => {}
@@ -59,6 +59,16 @@ pub(super) async fn check(job: &Job<'_>, plan: &mut Plan) -> Result<(), Exceptio
     }
     if after != plan.acls {
         let edit = Edit::new(&plan.acls, &after, may_be_open(job.admin).await?);
+        if edit.may_be_open
+            && job
+                .admin
+                .list_topics()
+                .await?
+                .iter()
+                .any(|it| !it.is_internal)
+        {
+            add_losses_of_open_cluster(plan, &after);
+        }
         obstacles.extend(edit.of_caller(job, logins.caller.as_ref()));
         let needed = [on_cluster(Op::CLUSTER_ACTION)];
         let of_nodes = logins.nodes.iter().find_map(|it| edit.loss(it, &needed));
@@ -68,6 +78,31 @@ pub(super) async fn check(job: &Job<'_>, plan: &mut Plan) -> Result<(), Exceptio
     }
     plan.obstacles.extend(obstacles);
     Ok(())
+}
+
+/// A resource's first ACL closes it to all other principals, and the removal of its last one opens it to them.
+fn add_losses_of_open_cluster(plan: &mut Plan, after: &BTreeSet<Acl>) {
+    let pattern = |it: &Acl| (it.resource_type, it.resource_name.clone(), it.pattern_type);
+    let [before, after] =
+        [&plan.acls, after].map(|acls| BTreeSet::from_iter(acls.iter().map(pattern)));
+    for change in &mut plan.changes {
+        let (acls, others, effect) = match &change.action {
+            change::Action::Grant(acls) => (
+                acls,
+                &before,
+                "its first ACL closes a resource to everybody else",
+            ),
+            change::Action::Revoke(acls) => {
+                (acls, &after, "a resource without ACLs is open to everybody")
+            }
+            _ => continue,
+        };
+        if acls.iter().any(|it| !others.contains(&pattern(it))) {
+            change.losses.push(format!(
+                "The brokers set {OPEN_BY_DEFAULT}. If it is true, {effect}."
+            ));
+        }
+    }
 }
 
 /// Whether a resource without ACLs may be open to everybody. A broker shows that the setting exists, but not its value.

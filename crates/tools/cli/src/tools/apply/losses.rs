@@ -3,10 +3,13 @@
 use std::time::Duration;
 
 use ottla_client::{Admin, ClientError};
-use ottla_operations::records::{Budget, Direction, Scan, Search, Stop, Topic};
+use ottla_operations::{
+    deleted::{self, DeletionPolicy},
+    records::{Budget, Direction, Scan, Search, Stop, Topic},
+};
 use ottla_types::text::{Escaped, abridged, joined};
 
-use super::change::Difference;
+use super::{Job, change::Difference};
 use crate::{
     java::exception::Exception,
     print::report::own_words,
@@ -18,10 +21,18 @@ const SAMPLED_RECORDS: usize = 1000;
 const SAMPLED_BYTES: usize = 64 << 20;
 const SAMPLING_TIME: Duration = Duration::from_secs(10);
 
+const KEEPS_DELETED: &str = "ottla.deleted.topic.retention.ms";
+
 pub(super) fn of_removals<V>(changed: &[Difference<V>]) -> Option<String> {
     let removed = Vec::from_iter(changed.iter().filter(|it| it.new.is_none()));
     let keys = joined(removed.iter().map(|it| Escaped(&it.key)));
-    (!removed.is_empty()).then(|| format!("The default replaces {keys}."))
+    let decides_lifetime =
+        |key: &str| key == KEEPS_DELETED || LIFETIME_KEYS.as_flattened().contains(&key);
+    let effect = match removed.iter().any(|it| decides_lifetime(&it.key)) {
+        true => " Records that the default does not keep are deleted.",
+        false => "",
+    };
+    (!removed.is_empty()).then(|| format!("The default replaces {keys}.{effect}"))
 }
 
 pub(super) fn of_topic(topic: &FoundTopic, changed: &[Difference<String>]) -> Vec<String> {
@@ -32,26 +43,47 @@ pub(super) fn of_topic(topic: &FoundTopic, changed: &[Difference<String>]) -> Ve
     losses.chain(of_removals(changed)).collect()
 }
 
-/// The losses of the topics that inherit the changed defaults.
+/// The losses of the topics that inherit the changed defaults, and of the deleted topics that are still kept.
 pub(super) async fn of_defaults(
-    admin: &Admin,
+    job: &Job<'_>,
     changed: &[Difference<String>],
 ) -> Result<Vec<String>, Exception> {
+    let mut losses = Vec::from_iter(of_removals(changed));
+    let keeping = changed.iter().find(|it| it.key == KEEPS_DELETED);
+    if let Some(new) = keeping.and_then(|it| it.new.as_ref()) {
+        let old = DeletionPolicy::load(job.admin)
+            .await?
+            .retention_ms(job.admin, &[])
+            .await?;
+        let is_shorter = of_value("retention.ms", &old.to_string(), new).is_some();
+        if is_shorter && !deleted::Listing::load(job.admin).await?.topics.is_empty() {
+            losses.push(
+                "Deleted topics are erased sooner, and can then no longer be undeleted.".to_owned(),
+            );
+        }
+    }
     let inheritable = Vec::from_iter(changed.iter().filter_map(|it| {
         let [key, _] = LIFETIME_KEYS
             .iter()
             .find(|[_, default]| *default == it.key)?;
         Some((*key, it.new.as_ref()?))
     }));
-    let mut losses = Vec::from_iter(of_removals(changed));
     if inheritable.is_empty() {
         return Ok(losses);
     }
-    let topics = cluster_state::topics(admin, |_| true)
+    if cluster_state::may_hide_topics(job.admin).await? {
+        losses.push("Topics that you cannot list may inherit this, and lose records.".to_owned());
+    }
+    let topics = cluster_state::topics(job.admin, |_| true)
         .await
         .map_err(own_words)?;
     for (key, new) in inheritable {
-        let affected = Vec::from_iter(topics.found.iter().filter_map(|(name, topic)| {
+        let sets_own = |name: &String| {
+            let wanted = job.file.topics.as_ref().and_then(|it| it.get(name));
+            wanted.is_some_and(|it| it.config.contains_key(key))
+        };
+        let heirs = topics.found.iter().filter(|(name, _)| !sets_own(name));
+        let affected = Vec::from_iter(heirs.filter_map(|(name, topic)| {
             Some((name, of_value(key, topic.inherited.get(key)?, new)?))
         }));
         if let Some((_, loss)) = affected.first() {

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt as _, stream};
 use ottla_client::{
-    Admin, ClientError, ErrorCode, Secret, admin::credentials::ScramMechanism, sasl::Mechanism,
+    Admin, ClientError, ErrorCode, Notices, Secret, admin::credentials::ScramMechanism,
+    sasl::Mechanism,
 };
 use ottla_operations::{
     cluster_file::{Password, Subject, User},
@@ -160,7 +161,9 @@ async fn compare(
     password: &Secret,
     mechanisms: Vec<ScramMechanism>,
 ) -> Result<Vec<(Comparison, ScramMechanism)>, ClientError> {
-    let own = admin.cluster().connector();
+    let mut own = admin.cluster().connector().clone();
+    // A refused login is the expected answer here, and other failures are returned.
+    own.config.notices = Notices::new(|_| {});
     let mut results = Vec::new();
     for mechanism in mechanisms {
         if own.sasl().is_none() {

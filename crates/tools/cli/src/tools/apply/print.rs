@@ -153,7 +153,7 @@ fn details(change: &Change) -> Vec<String> {
             [fewest, most] => format!("replicas: {fewest} to {most} -> {to}"),
         }],
         Action::DeleteTopic => Vec::new(),
-        Action::Configure(differences) => settings(subject, differences),
+        Action::Configure(_, differences) => settings(subject, differences),
         Action::SetQuotas(differences) => settings(subject, differences),
         Action::Grant(acls) | Action::Revoke(acls) => acls::in_words(acls),
         Action::SetPassword(new) => {

@@ -11,7 +11,7 @@ use ottla_types::{
 
 use super::{
     Job,
-    change::{Action, Plan, differences},
+    change::{Action, Difference, Phase, Plan, differences},
     losses,
 };
 use crate::{
@@ -20,7 +20,7 @@ use crate::{
     shared::cluster_state::{self, FoundTopic},
 };
 
-/// A controller sets this default itself, and refuses its removal, while eligible leader replicas are enabled.
+/// A controller sets the default of this key itself, and refuses its removal, while eligible leader replicas are enabled.
 const MIN_ISR: &str = "min.insync.replicas";
 
 pub(super) async fn compare(job: &Job<'_>, plan: &mut Plan) -> Result<(), Exception> {
@@ -56,8 +56,22 @@ async fn brokers(job: &Job<'_>, wanted: &Settings, plan: &mut Plan) -> Result<()
     for mistake in ottla_config::dynamic_mistakes(Scope::Broker, &new.collect()) {
         plan.refuse(job.file, &Subject::Brokers, Escaped(mistake));
     }
-    let losses = losses::of_defaults(job.admin, &changed).await?;
-    plan.add(Subject::Brokers, Action::Configure(changed), losses);
+    let closes = |it: &&Difference<String>| {
+        it.key.starts_with("max.connection") && it.new.as_deref() == Some("0")
+    };
+    if let Some(limit) = changed.iter().find(closes) {
+        let reason = format!(
+            "{}=0 may lock out you and the nodes. Set it with `ottla configs`.",
+            Escaped(&limit.key)
+        );
+        plan.refuse(job.file, &Subject::Brokers, reason);
+    }
+    let losses = losses::of_defaults(job, &changed).await?;
+    plan.add(
+        Subject::Brokers,
+        Action::Configure(Phase::BrokerDefaults, changed),
+        losses,
+    );
     Ok(())
 }
 
@@ -133,9 +147,28 @@ fn existing_topic(job: &Job<'_>, name: &str, found: &FoundTopic, wanted: &Topic,
             shell_word(name)
         );
         plan.refuse(job.file, &subject(), reason);
-    } else if !changed.is_empty() {
+        return;
+    }
+    let changes_defaults = plan
+        .changes
+        .first()
+        .is_some_and(|it| it.subject == Subject::Brokers);
+    let moves = wanted
+        .replicas
+        .is_some_and(|it| found.own.replicas != Some(it));
+    let mut phases: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for difference in changed {
+        let is_inherited = found.inherited.contains_key(&difference.key);
+        let phase = match &*difference.key {
+            MIN_ISR if moves => Phase::SettingsAfterMoves,
+            _ if changes_defaults && is_inherited => Phase::SettingsBeforeDefaults,
+            _ => Phase::Settings,
+        };
+        phases.entry(phase).or_default().push(difference);
+    }
+    for (phase, changed) in phases {
         let losses = losses::of_topic(found, &changed);
-        plan.add(subject(), Action::Configure(changed), losses);
+        plan.add(subject(), Action::Configure(phase, changed), losses);
     }
 }
 
@@ -164,7 +197,11 @@ async fn groups(
         );
         if !changed.is_empty() {
             let losses = Vec::from_iter(losses::of_removals(&changed));
-            plan.add(Subject::Group(id), Action::Configure(changed), losses);
+            plan.add(
+                Subject::Group(id),
+                Action::Configure(Phase::Settings, changed),
+                losses,
+            );
         }
     }
     Ok(())

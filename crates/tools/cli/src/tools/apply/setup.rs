@@ -14,6 +14,15 @@ pub struct Setup {
     file: ClusterFile,
 }
 
+/// The output of a file that was applied.
+#[derive(Debug, Default)]
+pub struct Applied {
+    /// The changes that were made.
+    pub plan: String,
+    /// The parts of the file that were left out or not compared.
+    pub notes: String,
+}
+
 /// The reason why a file cannot be read or applied, as `ottla apply` prints it.
 #[derive(Debug)]
 pub struct SetupError(String);
@@ -41,11 +50,11 @@ impl Setup {
         Ok(Self { file: read(paths)? })
     }
 
-    /// Carries out the plan, with `--fit` if `is_trial`, and returns its notes. The call blocks.
+    /// Carries out the plan, with `--fit` if `is_trial`, and returns it with its notes. The call blocks.
     ///
     /// # Errors
     /// If the plan is refused, has a loss, or fails.
-    pub fn apply(&self, connector: Connector, is_trial: bool) -> Result<String, SetupError> {
+    pub fn apply(&self, connector: Connector, is_trial: bool) -> Result<Applied, SetupError> {
         let (io, captured) = Io::captured(b"");
         let choices = Choices {
             execute: true,
@@ -57,7 +66,10 @@ impl Setup {
             applied.unwrap_or_else(|exception| report::plain(&io, &exception))
         });
         match applied.map_err(|error| SetupError(error.to_string()))? {
-            0 => Ok(captured.err()),
+            0 => Ok(Applied {
+                plan: captured.out(),
+                notes: captured.err(),
+            }),
             _ => Err(SetupError(captured.out() + &captured.err())),
         }
     }

@@ -74,9 +74,10 @@ async fn submit<'a>(
     validate_only: bool,
 ) -> Result<Refusals<'a>, ClientError> {
     match phase {
-        Phase::BrokerDefaults | Phase::Settings | Phase::SettingsAfterMoves => {
-            Ok(settings(admin, changes, validate_only).await)
-        }
+        Phase::SettingsBeforeDefaults
+        | Phase::BrokerDefaults
+        | Phase::Settings
+        | Phase::SettingsAfterMoves => Ok(settings(admin, changes, validate_only).await),
         Phase::CreateTopics | Phase::Partitions => {
             topics(admin, phase, changes, validate_only).await
         }
@@ -114,7 +115,7 @@ async fn settings<'a>(admin: &Admin, changes: &[&'a Change], validate_only: bool
     let mut refusals = Vec::new();
     for batch in batches(changes) {
         let requests = BTreeMap::from_iter(batch.iter().filter_map(|change| {
-            let Action::Configure(differences) = &change.action else {
+            let Action::Configure(_, differences) = &change.action else {
                 return None;
             };
             let edits = differences.iter().map(|it| match &it.new {
@@ -146,7 +147,7 @@ fn batches<'a>(changes: &[&'a Change]) -> Vec<Vec<&'a Change>> {
                     + 1
             }
             Action::AddPartitions { from, to } => to.abs_diff(*from) as usize,
-            Action::Configure(differences) => differences.len(),
+            Action::Configure(_, differences) => differences.len(),
             _ => ASSUMED_RECORDS,
         };
         match batches.last_mut() {
