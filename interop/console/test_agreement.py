@@ -13,7 +13,7 @@ from typing import Any, Literal
 from urllib.parse import urlencode
 
 import pytest
-from harness import Cluster, Console, confirm, eventually, submit_form
+from harness import Cluster, Console, confirm, eventually, run, submit_form
 from playwright.sync_api import Page, expect
 from raw_records import Record, append, now_ms
 from staged_clients import reload_until, run_shown, running
@@ -124,7 +124,8 @@ def test_every_page_and_tool_has_the_same_lag(model: Model, visit: Callable[...,
             expect(page.locator("#lag")).to_have_text(str(total))
             rows = [it.split() for it in cluster.run("consumer-groups", "--describe", "--group", group).splitlines()]
             assert sum(int(it[5]) for it in rows if it[:1] == [group] and it[5].isdigit()) == total
-            said = re.search(r"is (\d+) records? behind|has no lag", cluster.run("why", "lag", group, "--interval-ms", "0"))
+            ottla, tool, *connection = cluster.command("why")
+            said = re.search(r"is (\d+) records? behind|has no lag", run([ottla, tool, "lag", group, "--interval-ms", "0", *connection]))
             assert said and int(said[1] or 0) == total
             submit_form(page, f"/groups/{group}/delete-offsets", topic="first")
             assert sum(column(page, "#confirmation", "Lag").values()) == lags[group]["first"]

@@ -317,7 +317,7 @@ def test_users_and_their_passwords(
     expect(page.get_by_role("alert")).to_contain_text("differ")
     screenshot(page, "user")
     submit("hunter2", "hunter2")
-    expect(page.locator("#receipt")).to_contain_text("password=PASSWORD")
+    expect(page.locator("#receipt")).to_contain_text("ottla users create")
     reload_until(page, row)
     screenshot(page, "users")
     assert can_log_in("hunter2")

@@ -104,7 +104,7 @@ def test_a_record_is_found_by_key_text_or_field(page: Page, screenshot: Screensh
     expect(page.locator("#value")).to_have_text('{ "id": 27, "total": 89 }')
 
     page.goto("/topics/orders/records?kind=regex&q=(")
-    expect(page.locator(".notice.bad")).to_contain_text("unclosed group")
+    expect(page.locator(".field-error")).to_contain_text("unclosed group")
 
 
 def test_a_json_search_says_what_it_understood_and_left_out(
@@ -130,7 +130,7 @@ def test_a_json_search_says_what_it_understood_and_left_out(
     expect(page.locator("#problems")).to_contain_text("No record that was searched has the field item.sku.")
     expect(page.locator("#verdict")).to_have_text("No match among the records that were searched")
     page.goto(search + quote("id in (1, 2)"))
-    expect(page.locator(".notice.bad")).to_contain_text("is not a condition")
+    expect(page.locator(".field-error")).to_contain_text("is not a condition")
 
 
 def test_a_search_is_cancelled_and_continued_without_gaps(page: Page) -> None:
@@ -160,7 +160,9 @@ def test_a_record_is_found_by_time_and_deleted_records_are_explained(
     page.get_by_label("Time (UTC)").fill(time)
     submit(page, "Apply")
     expect(cells(page, "value")).to_have_text(["wanted", "late"])
-    follow(page, "Older")
+    page.get_by_label("Start at").select_option("beginning")
+    page.get_by_label("Until (UTC)").fill(time)
+    submit(page, "Apply")
     expect(cells(page, "value")).to_have_text(["early"])
 
     offsets = tmp_path / "offsets.json"

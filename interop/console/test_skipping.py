@@ -98,3 +98,15 @@ def test_an_aborted_record_that_comes_first_can_be_skipped_alone(page: Page, clu
     page.go_back()
     assert "confirmed before" in confirm_outdated(page)
     assert offsets(cluster, "poisoned") == {0: 1}
+
+
+def test_a_typed_offset_is_previewed_before_anything_is_skipped(page: Page, cluster: Cluster) -> None:
+    stage(cluster, "typed", records=6)
+    cluster.commit("typed", "typed", 2)
+    page.goto("/groups/typed")
+    page.get_by_role("button", name="Skip it").click()
+    page.get_by_label("Offset").fill("1")
+    expect(page.locator("#confirm")).to_be_disabled()
+    page.get_by_role("button", name="Preview that record").click()
+    expect(page.get_by_role("alert")).to_contain_text("It is at offset 2.")
+    expect(page.get_by_label("Offset")).to_have_value("1")

@@ -256,8 +256,8 @@ impl Broker {
     /// A client of the inter-broker listener, with the node's own key and login.
     #[cfg(feature = "console")]
     #[doc(hidden)]
-    pub fn node_client(&self) -> Result<ottla_client::Connector, String> {
-        admin::clients::of_node(&self.admin.shared)
+    pub fn node_client(&self) -> std::io::Result<ottla_client::Connector> {
+        admin::clients::of_node(&self.admin.shared).map_err(std::io::Error::other)
     }
 
     /// The current configuration, with its dynamic settings.

@@ -119,7 +119,7 @@ fn drain_empties_a_broker_under_load_and_balance_evens_out_the_cluster() {
     let refused = tool(&cluster, "drain 3,4 --execute");
     assert_eq!(refused.code, Some(1));
     assert!(
-        refused.err.contains("has 3 replicas, but only 2 brokers"),
+        refused.err.contains("Only 2 brokers would be left"),
         "{refused:?}"
     );
 

@@ -45,6 +45,18 @@ document.addEventListener("submit", ({ target }) => {
 });
 addEventListener("pageshow", () => document.getElementById("confirm")?.removeAttribute("disabled"));
 
+// A value that was typed for another preview belongs to every further preview, and this one does not cover it.
+for (const field of document.querySelectorAll("#confirmation input[form]")) {
+  field.addEventListener("input", () => {
+    document.getElementById("confirm")?.toggleAttribute("disabled", field.value !== field.defaultValue);
+    for (const form of document.querySelectorAll("form[id^=other-]")) {
+      if (form === field.form) continue;
+      form.querySelector(`[name="${field.name}"]`)?.remove();
+      form.append(Object.assign(document.createElement("input"), { type: "hidden", name: field.name, value: field.value }));
+    }
+  });
+}
+
 // The field that was refused is ready for its correction.
 const refused = document.querySelector(".field-error")?.closest(".field, form")?.querySelector("input:not([type=hidden]), textarea, select");
 refused?.setAttribute("aria-invalid", "true");

@@ -242,7 +242,11 @@ fn a_broker_that_may_have_hidden_replicas_is_not_drained() {
         ));
         assert!(cluster.plan(&Goal::drain([id]).for_topics(["t"])).is_ok());
     }
-    assert!(cluster.plan(&Goal::drain([0])).unwrap().warnings()[0].contains("ACLs hide"));
+    let warnings = cluster.plan(&Goal::drain([0])).unwrap().warnings();
+    assert!(
+        warnings.iter().any(|it| it.contains("ACLs hide")),
+        "{warnings:?}"
+    );
 }
 
 #[test]
@@ -351,9 +355,9 @@ fn impossible_goals_are_refused() {
     }
     assert!(error(|_| (), 7).starts_with("Broker 7 is not running"));
     assert!(error(|it| spare(it).rack = None, 0).starts_with("Broker 2 has no rack"));
-    assert!(
-        error(|it| spare(it).is_closed = true, 0).starts_with("t-0 has 2 replicas, but only 1")
-    );
+    assert!(error(|it| spare(it).is_closed = true, 0).starts_with(
+        "Only 1 broker would be left, which is too few for the replicas of 1 topic: t."
+    ));
     assert!(error(|it| spare(it).free_bytes = Some(99), 0).contains("grow by 100 bytes"));
     let leaderless = |it: &mut Layout| it.partitions.values_mut().for_each(|it| it.leader = None);
     assert!(error(leaderless, 0).starts_with("t-0 has no leader"));

@@ -104,7 +104,7 @@ pub(crate) async fn change(
         change = change.of_topic(topic.metadata().id);
     }
     change = match new {
-        Some(new) => add_hazards(change, resource, &rows, (name, new), replicas),
+        Some(new) => add_hazards(change, resource, &rows, name, new, replicas),
         None => change.unchecked("The inherited value is unknown, and so is its effect on writes."),
     };
     let action = async {
@@ -154,7 +154,8 @@ fn add_hazards(
     mut change: Change,
     resource: &ConfigResource,
     rows: &[Row],
-    (name, new): (&str, &str),
+    name: &str,
+    new: &str,
     replicas: Option<i64>,
 ) -> Change {
     let is_topic = resource.kind == ConfigResource::TOPIC;

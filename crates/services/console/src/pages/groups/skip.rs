@@ -13,9 +13,12 @@ use crate::{
     error::{Error, Result},
     form::Fields,
     pages::records::{Context, Excerpt, Slots},
-    urls::Name,
+    ui::Section,
+    urls::{self, Name},
     visit::Visit,
 };
+
+const TITLE: &str = "Skip the record";
 
 /// The offset from which to look for the record that a skip would pass.
 pub(super) fn next_offset(group: &GroupDescription, position: &PartitionLag) -> Option<i64> {
@@ -30,15 +33,37 @@ pub(super) async fn apply(
     Extension(slots): Extension<Slots>,
     form: Fields,
 ) -> Result<Response> {
+    match preview_or_skip(&visit, &id, slots, &form).await {
+        // A slip in the offset returns to its field.
+        Err(error)
+            if form.has("offset")
+                && !form.has("confirmed")
+                && [StatusCode::BAD_REQUEST, StatusCode::NOT_FOUND].contains(&error.status) =>
+        {
+            let change = Change::new(Section::Groups, TITLE, urls::group(&id))
+                .fact("Group", &id)
+                .fact("Offset", form.text("offset"))
+                .refused(error.clone());
+            offer_later_record(change, &form)
+                .run(&visit, &form, async { Err(error) })
+                .await
+        }
+        result => result,
+    }
+}
+
+async fn preview_or_skip(visit: &Visit, id: &str, slots: Slots, form: &Fields) -> Result<Response> {
     let topic: String = form.required("topic")?;
     let partition = TopicPartition::new(&*topic, form.required_number::<i32>("partition", 0)?);
-    let found = find(visit.admin(), &id).await?;
+    let found = find(visit.admin(), id).await?;
     let position = found.partitions.get(&partition);
     let committed = position.and_then(|it| it.committed);
     let next = position.map_or(Some(0), |it| next_offset(&found.group, it));
     let named: Option<i64> = form.number("offset", 0)?;
-    if named.is_some_and(|it| Some(it) < committed) {
-        return Err(Error::invalid("The group has passed this record already."));
+    if let Some(committed) = committed.filter(|it| named.is_some_and(|named| named < *it)) {
+        return Err(Error::invalid(format!(
+            "The group has passed this record already. It is at offset {committed}."
+        )));
     }
     let nothing = || Error::not_found(format!("No record waits for the group in {partition}."));
     // A consumer with read_uncommitted also gets the records of aborted and open transactions, which do not count as waiting.
@@ -72,11 +97,11 @@ pub(super) async fn apply(
         record => Ok(record?.ok_or_else(nothing)?),
     };
     let offset = record.as_ref().map_or(from, |it| it.offset);
-    let reset = Reset::skipping(&visit, &form, &found.group, partition.clone(), offset).await?;
-    let mut change = reset.describe("Skip the record").await?;
+    let reset = Reset::skipping(visit, form, &found.group, partition.clone(), offset).await?;
+    let mut change = reset.describe(TITLE).await?;
     change = change.fact("Record", format!("{partition}, offset {offset}"));
     if let Some(offset) = passed {
-        change = offer_aborted_record(change, &form, offset);
+        change = offer_aborted_record(change, form, offset);
     }
     change = match record {
         Ok(record) => warn_of_transaction(record.transaction, record.add_to(change)),
@@ -93,8 +118,8 @@ pub(super) async fn apply(
              its consumer began at the end of the log.",
         );
     }
-    let change = offer_later_record(change, &form);
-    change.run(&visit, &form, reset.apply()).await
+    let change = offer_later_record(change, form);
+    change.run(visit, form, reset.apply()).await
 }
 
 fn warn_of_transaction(transaction: Transaction, change: Change) -> Change {
@@ -114,7 +139,7 @@ fn offer_aborted_record(change: Change, form: &Fields, offset: i64) -> Change {
     change
         .warning(format!(
             "An aborted record comes first, at offset {offset}. A consumer with read_uncommitted, the default of Java's client, \
-             may be stuck on that one, and has then not processed the record below."
+             may be stuck on that one, and has then not processed the previewed record."
         ))
         .alternative(Alternative {
             text: format!("Skip only the aborted record at offset {offset}."),

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use ottla_client::admin::acls::{
     Acl, AclOperation as Op, CLUSTER_NAME, PatternType, Permission, ResourceType,
 };
+pub(super) use ottla_operations::cluster_file::operation_name;
 
 use crate::{
     command::CommandLine,
@@ -109,15 +110,6 @@ pub(super) fn type_label(acl: &Acl) -> &'static str {
 /// `ALL`, and then the other operations.
 pub(super) fn operations() -> impl Iterator<Item = Op> {
     (Op::ALL.0..=Op::TWO_PHASE_COMMIT.0).map(Op)
-}
-
-/// The name of `operation` in the tools, such as `DescribeConfigs`.
-pub(super) fn operation_name(operation: Op) -> String {
-    let words = operation.name().unwrap_or("UNKNOWN").split('_');
-    let words = words.map(|word| word.split_at(1));
-    words
-        .map(|(first, rest)| first.to_owned() + &rest.to_lowercase())
-        .collect()
 }
 
 /// The ACLs that the form for a grant asks for.

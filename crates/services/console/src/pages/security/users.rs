@@ -4,6 +4,7 @@ use askama::Template;
 use axum::response::Response;
 use ottla_client::admin::credentials::{ScramChange, ScramMechanism};
 use ottla_operations::{
+    cluster_file::{operation_name, resource_text},
     user_names,
     users::{Account, ITERATIONS},
 };
@@ -255,9 +256,15 @@ pub(super) async fn delete(visit: Visit, form: Fields) -> Result<Response> {
     }
     change = change
         .fact("ACLs", account.acls.len())
-        .depends_on(
-            "the user's ACLs have changed",
-            format!("{:?}", account.acls),
+        .table(
+            &["Permission", "Operation", "Resource"],
+            account.acls.iter().map(|it| {
+                vec![
+                    it.permission.to_string(),
+                    operation_name(it.operation),
+                    resource_text(it),
+                ]
+            }),
         )
         .command(visit.command("users delete").arg("--").arg(name));
     change = match &account.quotas {
