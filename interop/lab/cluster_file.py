@@ -85,9 +85,8 @@ def real_hosts(apache: Apache, ottla: Path | None, work: Path, table: Table) -> 
     with ExitStack() as stack:
         places = hosts.Hosts(stack, work).places
         servers = ",".join(place.broker for place in places.values())
-        # Each host has its own disk at this path.
-        disk = work / "disk"
-        disk.mkdir()
+        # Each host mounts its own disk here, in its own mount namespace. The checklist refuses a temporary directory.
+        disk = Path("/srv")
 
         def start() -> str:
             line = re.sub(r"kafka(\d)\.example\.com", rf"{hosts.SUBNET}.\1", init)

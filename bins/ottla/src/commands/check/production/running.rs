@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeSet,
     fs,
+    os::unix::fs::MetadataExt as _,
     path::{Path, PathBuf},
     thread,
     time::{Duration, SystemTime},
@@ -24,9 +25,12 @@ impl Process {
     pub(super) fn of(node: &Node) -> Option<Self> {
         let lock = Path::new(&node.config.metadata_log.dir).join(".lock");
         let lock = fs::canonicalize(lock).ok()?;
-        let has_lock = |process: &PathBuf| {
-            entries(&process.join("fd")).any(|it| fs::read_link(it).is_ok_and(|it| it == lock))
+        // A node in another container may have the same path for another file.
+        let identity = |path: &Path| fs::metadata(path).map(|it| (it.dev(), it.ino())).ok();
+        let is_lock = |it: PathBuf| {
+            fs::read_link(&it).is_ok_and(|it| it == lock) && identity(&it) == identity(&lock)
         };
+        let has_lock = |process: &PathBuf| entries(&process.join("fd")).any(is_lock);
         entries(Path::new("/proc")).find(has_lock).map(Self)
     }
 
