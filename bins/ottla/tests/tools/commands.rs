@@ -163,7 +163,10 @@ fn obsolete_options_and_mistyped_names_get_a_remedy() {
         ("cluster stauts", "`ottla cluster status`"),
         ("cluster stop 1", "`ottla cluster kill NODE`"),
         ("cluster unregsiter", "`ottla cluster unregister`"),
-        ("cluster banana", "up, add, status, kill, restart, down"),
+        (
+            "cluster banana",
+            "up, init, add, status, kill, restart, down",
+        ),
         ("kafka-cluster.sh stauts", "invalid choice"),
         ("run-class com.example.Main", "no JVM"),
     ] {

@@ -121,7 +121,7 @@ fn write_broker(first: &Node, node: &Node, (port, admin_port): (u16, u16)) -> io
     );
     properties.set("ottla.admin.listener", format!("localhost:{admin_port}"));
     properties.set("log.dirs", data.to_string_lossy());
-    secure::write_private(&node.config, &properties.to_text())?;
+    secure::write_private(&node.config, properties.to_text())?;
     let cluster_id = format!(
         "--cluster-id={}",
         meta.get("cluster.id").unwrap_or_default()

@@ -41,11 +41,10 @@ impl From<Unavailable> for Exception {
 
 pub(crate) fn of(source: &Password) -> Result<Secret, Unavailable> {
     match source {
-        Password::Variable(name) => match env::var(name) {
-            Ok(text) => of_text(&text),
-            Err(env::VarError::NotPresent) => Err(Unavailable::Variable(name.clone())),
-            Err(env::VarError::NotUnicode(_)) => Err(Unavailable::Malformed),
-        },
+        Password::Variable(name) => {
+            let value = env::var_os(name).ok_or_else(|| Unavailable::Variable(name.clone()))?;
+            of_text(value.to_str().ok_or(Unavailable::Malformed)?)
+        }
         Password::File(path) if path.try_exists().is_ok_and(|exists| !exists) => {
             Err(Unavailable::File(path.as_path().into()))
         }

@@ -135,7 +135,7 @@ pub(super) async fn submit(context: Context, form: Fields) -> Result<Response> {
     for (partition, offset) in places.into_iter().skip(shipment.covered).rev() {
         outcome.end.set(partition, offset);
     }
-    let step = pinned.unwrap_or(Step {
+    let step = pinned.unwrap_or_else(|| Step {
         start: outcome.start,
         end: outcome.end,
         has_more,

@@ -128,8 +128,8 @@ impl Row {
     fn of(lag: GroupLag, partition: &TopicPartition, offset: i64) -> Option<Self> {
         let position = lag.partitions.get(partition);
         // A consumer that fails before its first commit leaves a group without any partition.
-        let may_read = position.map_or(
-            lag.partitions.is_empty() && lag.group.protocol_type == "consumer",
+        let may_read = position.map_or_else(
+            || lag.partitions.is_empty() && lag.group.protocol_type == "consumer",
             |it| it.committed <= Some(offset) && it.waiting != Waiting::Unsubscribed,
         );
         let committed = position.and_then(|it| it.committed);

@@ -98,10 +98,8 @@ pub(super) async fn of_defaults(
 
 /// The loss when the topic setting `key` goes from `old` to `new`.
 fn of_value(key: &str, old: &str, new: &str) -> Option<&'static str> {
-    let limit = |text: &str| match text.trim().parse() {
-        Ok(limit @ 0..) => limit,
-        _ => i64::MAX,
-    };
+    // A negative value stands for no limit.
+    let limit = |text: &str| text.trim().parse::<u64>().unwrap_or(u64::MAX);
     let is_lower = limit(new) < limit(old);
     let gains = |word| new.contains(word) && !old.contains(word);
     Some(match key {
