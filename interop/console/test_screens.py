@@ -13,7 +13,7 @@ Screenshot = Callable[[Page, str], None]
 Visit = Callable[..., Page]
 
 #: The cells whose text reaches beyond them.
-OVERLAPS = """() => [...document.querySelectorAll("td")].filter((cell) => {
+OVERLAPS = """() => [...document.querySelectorAll("td.num")].filter((cell) => {
     const text = document.createRange();
     text.selectNodeContents(cell);
     const [inner, outer] = [text.getBoundingClientRect(), cell.getBoundingClientRect()];

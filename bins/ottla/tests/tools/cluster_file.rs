@@ -316,6 +316,13 @@ fn a_plan_locks_out_neither_its_user_nor_the_nodes() {
             words,
         );
     }
+    // A super user does not depend on the rights of all users.
+    let shared = "topics: {t: }\nacls: [{principal: 'User:*', resource: topic, name: t, operations: [Read]}]";
+    secured.apply("admin", shared, "--execute").ok();
+    let narrowed = shared.replace("name: t,", "name: u,");
+    secured
+        .apply("admin", &narrowed, "--execute --accept-loss")
+        .ok();
     // Ops may describe the cluster, but no topic.
     assert_refused(&secured.run("ops", "export"), "some topics");
 }

@@ -160,9 +160,10 @@ fn any_state_is_reached_although_runs_are_killed() {
         let state = generator.state();
         secured.write("file.yaml", &state);
         // Each run may go further than the last, so that one of them finishes.
-        let mut records = 1 + generator.below(3);
+        let mut kills = SplitMix64::new(SEED + round as u64);
+        let mut records = 1 + kills.below(3);
         while !run_until(&secured, records.try_into().unwrap()) {
-            records += 1 + generator.below(records);
+            records += 1 + kills.below(records);
         }
         let export = secured.run("admin", "export --prefix m.").ok();
         assert_eq!(

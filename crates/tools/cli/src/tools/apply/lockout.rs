@@ -119,7 +119,7 @@ async fn may_be_open(admin: &Admin) -> Result<bool, ClientError> {
     }
 }
 
-/// The ACLs before and after a plan. Super users are unknown, and lose nothing unless ACLs allow them too.
+/// The ACLs before and after a plan.
 struct Edit {
     before: AclIndex,
     after: AclIndex,
@@ -165,6 +165,18 @@ impl Edit {
                 "The plan may lock you out, since this cluster does not reveal your principal: {loss} Or make this change with `ottla acls`."
             ));
         };
+        // The caller has Alter on the cluster. If no ACL gives that, it is a super user, who loses nothing.
+        let principal = Principal::parse(&caller.principal)?;
+        let alters = |host: &IpAddr| {
+            self.allows(
+                &self.before,
+                Client::new(&principal, *host),
+                on_cluster(Op::ALTER),
+            )
+        };
+        if !self.hosts_of(caller).iter().any(alters) {
+            return None;
+        }
         for name in job.file.topics.iter().flat_map(|it| it.keys()) {
             needed.extend(
                 [Op::DESCRIBE, Op::DESCRIBE_CONFIGS]
@@ -180,21 +192,25 @@ impl Edit {
         ))
     }
 
+    /// The addresses from which `login` may connect.
+    fn hosts_of(&self, login: &Login) -> BTreeSet<IpAddr> {
+        (login.address).map_or_else(|| self.hosts.clone(), |it| BTreeSet::from([it]))
+    }
+
+    fn allows(&self, acls: &AclIndex, client: Client<'_>, action: Action<'_>) -> bool {
+        // Whoever keeps Alter on the cluster can repair the rest, so only decisions about the cluster assume the worst.
+        let is_open = self.may_be_open && action.resource_type == ResourceType::CLUSTER;
+        Authorizer::new("", is_open)
+            .decide(acls, client, action)
+            .is_allowed()
+    }
+
     /// A sentence about the first of the `needed` rights that `login` loses.
     fn loss(&self, login: &Login, needed: &[Action<'_>]) -> Option<String> {
         let principal = Principal::parse(&login.principal)?;
-        let hosts = login
-            .address
-            .map_or_else(|| self.hosts.clone(), |it| BTreeSet::from([it]));
+        let hosts = self.hosts_of(login);
         let lost = needed.iter().find(|action| {
-            // Whoever keeps Alter on the cluster can repair the rest, so only that decision assumes the worst.
-            let is_open = self.may_be_open && action.resource_type == ResourceType::CLUSTER;
-            let authorizer = Authorizer::new("", is_open);
-            let allows = |acls, host| {
-                authorizer
-                    .decide(acls, Client::new(&principal, host), **action)
-                    .is_allowed()
-            };
+            let allows = |acls, host| self.allows(acls, Client::new(&principal, host), **action);
             hosts
                 .iter()
                 .any(|it| allows(&self.before, *it) && !allows(&self.after, *it))
