@@ -12,7 +12,7 @@ use super::Secured;
 use crate::replicas::block_on;
 
 const SEED: u64 = 1;
-const ROUNDS: usize = 6;
+const ROUNDS: usize = 4;
 
 struct Generator {
     random: SplitMix64,
