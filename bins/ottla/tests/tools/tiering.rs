@@ -175,7 +175,10 @@ fn health_plans_and_pages_know_tiered_topics_and_protect_the_catalogue() {
             &format!("/topics/{CATALOGUE}/{action}"),
             Some(&form),
         );
-        assert!(refusal.contains("Nothing was changed"), "{refusal}");
+        assert!(
+            refusal.starts_with("HTTP/1.1 400") && refusal.contains("out of reach"),
+            "{refusal}"
+        );
     }
 
     let moved = tool(&cluster, "drain 1 --topics cold --execute").ok();

@@ -186,8 +186,10 @@ async fn terminate(visit: Visit, Name(id): Name, form: Fields) -> Result<Respons
         .depends_on(
             "the producer has restarted or begun another transaction",
             format_args!(
-                "{} {} {:?}",
-                transaction.producer_id, transaction.producer_epoch, transaction.start_time_ms
+                "{} {} {}",
+                transaction.producer_id,
+                transaction.producer_epoch,
+                transaction.start_time_ms.unwrap_or(-1)
             ),
         )
         .destructive(format!(

@@ -254,7 +254,7 @@ fn describe(visit: &Visit, title: &str, run: &Run, option: &str) -> Change {
         )
         .table(&["Latest moves", "From", "To"], rows)
         .informational(&["Latest moves", "From", "To"])
-        .depends_on("another run has begun", format_args!("{:?}", run.goal()))
+        .depends_on("another run has begun", command(visit, run.goal()).logged())
         .command(command(visit, run.goal()).arg(option))
 }
 

@@ -176,9 +176,9 @@ async fn change(
         .table(&["Quota", "Now", "New"], rows)
         .depends_on(
             "the quotas have changed",
-            format_args!(
-                "{:?}",
-                Vec::from_iter(KEYS.iter().map(|it| value_of(current, it.name)))
+            format::list(
+                KEYS.iter()
+                    .map(|it| format::list(value_of(current, it.name))),
             ),
         )
         .command(quota_fields::command(

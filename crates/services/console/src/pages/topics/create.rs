@@ -152,7 +152,10 @@ async fn main_defaults(admin: &Admin) -> Result<String> {
         Err(error) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => {
             Ok(String::new())
         }
-        values => Ok(format!("{:?}", values?)),
+        values => Ok(values?
+            .iter()
+            .map(|(key, value)| format!("{key}={value}\n"))
+            .collect()),
     }
 }
 
