@@ -70,7 +70,8 @@ impl Pending {
     async fn run(&self, connector: Connector, is_alone: bool) {
         let mut logged = String::new();
         loop {
-            let (setup, client) = (Arc::clone(&self.setup), connector.clone());
+            let setup = Arc::clone(&self.setup);
+            let client = connector.clone();
             let attempt =
                 spawn_blocking(move || setup.apply(client, is_alone).map_err(|it| it.to_string()));
             match attempt.await.unwrap_or_else(|error| Err(error.to_string())) {

@@ -5,7 +5,7 @@
 //! that description is the previewed one does the action run, and redirect to a page that shows the result and the command
 //! line. Otherwise the guard runs the handler once more for a new preview, as it does if the handler refuses a confirmation.
 //!
-//! So the action may rely on all that its handler has read, provided that it is in a fact, a row or a warning, or is named with
+//! The action may therefore rely on all that its handler has read, provided that it is in a fact, a row or a warning, or is named with
 //! [`Change::depends_on`]. A value that moves by itself, such as the end of a log, is [pinned](Change::pin) if the action needs
 //! it, and otherwise [informational](Change::informational).
 //!

@@ -100,10 +100,8 @@ pub(super) fn init(options: &Options, given: &Hosts, io: &Io) -> Result<(), Stri
         return Err(format!("The host {} is named twice.", Quoted(host)));
     }
     if !given.racks.is_empty() && given.racks.len() != given.hosts.len() {
-        let (racks, hosts) = (
-            counted(given.racks.len(), "rack"),
-            counted(given.hosts.len(), "host"),
-        );
+        let racks = counted(given.racks.len(), "rack");
+        let hosts = counted(given.hosts.len(), "host");
         return Err(format!(
             "--racks has {racks} for {hosts}. Give one for each host."
         ));
@@ -212,7 +210,8 @@ impl Cluster<'_> {
             data_dir,
             ..
         } = self.given;
-        let (host, id) = (&hosts[index], index + 1);
+        let host = &hosts[index];
+        let id = index + 1;
         let controller_port = self.port + 1;
         let voters = hosts.iter().zip(1..=self.voters());
         let voters = Vec::from_iter(
@@ -232,7 +231,8 @@ impl Cluster<'_> {
                 controller.unwrap_or_default()
             )
         };
-        let (bound, advertised) = (listeners(interface), listeners(host));
+        let bound = listeners(interface);
+        let advertised = listeners(host);
         let console = address(
             if is_loopback { host } else { "localhost" },
             crate::server::ADMIN_ADDRESS.port(),

@@ -93,7 +93,8 @@ sasl.jaas.config={}
 
     /// The security settings of a node. The arguments are paths, as values in a properties file.
     pub(super) fn node_settings(&self, key_store: &str, trust_store: &str) -> String {
-        let (login, token_key) = (self.node.login(), &self.token_key);
+        let login = self.node.login();
+        let token_key = &self.token_key;
         format!(
             "
 listener.security.protocol.map={LISTENER}:SASL_SSL,CONTROLLER:SSL

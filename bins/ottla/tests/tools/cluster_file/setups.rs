@@ -1,4 +1,4 @@
-//! One file sets up a trial cluster, a test broker and a container's node. `cluster init` writes the files for real hosts.
+//! The same cluster file sets up a trial cluster, a test broker and a container's node. `cluster init` writes the files for real hosts.
 
 use std::{fs, os::unix::fs::PermissionsExt as _};
 

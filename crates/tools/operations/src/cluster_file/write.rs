@@ -148,7 +148,7 @@ fn user(login: Option<&User>, roles: Option<&Roles>, limits: Option<Value>) -> O
     ])
 }
 
-/// Those of `acls` that only the section `acls` can describe.
+/// Returns the ACLs that only the section `acls` can describe.
 #[must_use]
 pub fn beyond_short_forms(mut acls: BTreeSet<Acl>) -> BTreeSet<Acl> {
     take_roles(&mut acls);

@@ -226,7 +226,7 @@ pub(super) fn pager(
         .collect()
 }
 
-/// One command for each partition that has records on the page. A consumer would not skip the records of other times, so a
+/// Returns a command for each partition that has records on the page. A consumer would not skip the records of other times, so a
 /// selection with times gets the search for all its pages.
 fn read_commands(context: &Context, selection: &Selection, records: &[Record]) -> Vec<CommandLine> {
     if selection.search.has_times() {

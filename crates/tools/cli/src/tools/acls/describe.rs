@@ -7,7 +7,7 @@ use ottla_operations::cluster_file::{operation_name, resource_text};
 use ottla_types::text::joined;
 use serde_json::{Value, json};
 
-/// One line for each resource of `acls`, such as `allow Read, Describe on topic orders`.
+/// Returns a line for each resource of `acls`, such as `allow Read, Describe on topic orders`.
 pub(in crate::tools) fn in_words(acls: &[Acl]) -> Vec<String> {
     let mut lines: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for acl in acls {

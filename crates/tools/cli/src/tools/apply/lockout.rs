@@ -198,7 +198,7 @@ impl Edit {
     }
 
     fn allows(&self, acls: &AclIndex, client: Client<'_>, action: Action<'_>) -> bool {
-        // Whoever keeps Alter on the cluster can repair the rest, so only decisions about the cluster assume the worst.
+        // A user who keeps Alter on the cluster can repair the rest, so only decisions about the cluster assume the worst.
         let is_open = self.may_be_open && action.resource_type == ResourceType::CLUSTER;
         Authorizer::new("", is_open)
             .decide(acls, client, action)

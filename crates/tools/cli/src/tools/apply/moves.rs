@@ -18,7 +18,7 @@ use crate::{
     shared::{cluster_state::is_denied, relocation::Watch},
 };
 
-/// One goal for each new number of replicas.
+/// Groups the topics of `changes` into a goal for each new number of replicas.
 fn goals<'a>(changes: impl IntoIterator<Item = &'a Change>) -> Vec<Goal> {
     let mut topics: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for change in changes {
