@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import subprocess
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
@@ -14,6 +15,7 @@ from . import clients, process
 from .apache import HERE, Apache
 from .default_cluster import IDS, PATIENCE_S
 from .process import Failure, Skipped
+from .procedures import script
 from .servers import ApacheNode
 from .single_faults import hosts
 from .table import Table
@@ -63,7 +65,7 @@ class Operator:
             "PATH": f"{work / 'bin'}:{os.environ['PATH']}", "XDG_CONFIG_HOME": str(work / "config"), "CHECKOUT_PASSWORD": PASSWORD}
 
     def run(self, line: str, codes: Sequence[int] = (0,), enter: Sequence[str] = ()) -> str:
-        output: str = process.run([*enter, "sh", "-ec", f"cd {self.work}; {line} 2>&1"], PATIENCE_S, env=self.environment, codes=codes)
+        output: str = process.run([*enter, "bash", "-ec", f"cd {self.work}; {line} 2>&1"], PATIENCE_S, env=self.environment, codes=codes)
         return output
 
 
@@ -79,8 +81,8 @@ def real_hosts(apache: Apache, ottla: Path | None, work: Path, table: Table) -> 
     operator = Operator(ottla, work)
     hosts.require()
     programs = {LIBRDKAFKA: clients.librdkafka(apache.cache), PYTHON_TLS: clients.kafka_python(apache.cache)}
-    # The guide's commands, apart from the two that copy and install over SSH.
-    init, _copy, _install, profile, apply = (DOCS / "operate/production.md").read_text().split("```sh\n")[1].split("\n```")[0].split("\n")
+    guide = (it.text for it in script.commands() if it.section == script.ON_THREE_HOSTS)
+    init, copy, install, profile, apply = (re.sub(r"kafka([\d{,}]+)\.example\.com", rf"{hosts.SUBNET}.\1", it) for it in guide)
     (work / "cluster.yaml").write_text(example("guide/cluster-file.md"))
     with ExitStack() as stack:
         places = hosts.Hosts(stack, work).places
@@ -89,10 +91,13 @@ def real_hosts(apache: Apache, ottla: Path | None, work: Path, table: Table) -> 
         disk = Path("/srv")
 
         def start() -> str:
-            line = re.sub(r"kafka(\d)\.example\.com", rf"{hosts.SUBNET}.\1", init)
-            operator.run(f"{line} --config-dir {disk}/etc --data-dir {disk}/data")
+            operator.run(f"{init} --config-dir {disk}/etc --data-dir {disk}/data")
             for id, place in places.items():
-                operator.run(f"mount --bind {place.data.parent} {disk}; sh ottla-cluster/{hosts.SUBNET}.{id}/install.sh", enter=place.enter)
+                operator.run(f"mkdir {hosts.SUBNET}.{id}; mount --bind {place.data.parent} {disk}", enter=place.enter)
+            logins = "".join(f'{hosts.SUBNET}.{id}) {shlex.join(map(str, place.enter))} sh -c "cd $PWD/$2 && ${{*:4}}";; ' for id, place in places.items())
+            # A host's home is the directory with its name, and a login enters its namespaces as root.
+            operator.run(f'scp() {{ cp -r "$2" "${{3/://}}"; }}; ssh() {{ case $2 in {logins}esac; }}; {copy}; {install}')
+            for id, place in places.items():
                 log = stack.enter_context((work / f"node-{id}.log").open("wb"))
                 argv = [*place.enter, "ottla", "server-start", disk / "etc/server.properties"]
                 stack.callback(process.end, process.start(argv, env=operator.environment, stdout=log, stderr=subprocess.STDOUT))
@@ -103,8 +108,8 @@ def real_hosts(apache: Apache, ottla: Path | None, work: Path, table: Table) -> 
 
         def use() -> str:
             operator.run(apply)
-            for script, python in programs.items():
-                process.run([*python, "-c", script, servers, work / "ottla-cluster/ca.pem", PASSWORD], PATIENCE_S)
+            for program, python in programs.items():
+                process.run([*python, "-c", program, servers, work / "ottla-cluster/ca.pem", PASSWORD], PATIENCE_S)
             values = operator.run("ottla consume shop.orders --until-end --profile production").split()
             expect({"librdkafka", "python"} <= set(values), f"both records in {values}")
             return "the file's user produces with librdkafka and with Python's ssl"

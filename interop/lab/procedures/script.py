@@ -15,6 +15,8 @@ SCRIPTS = sorted(Path(__file__).with_name("scripts").glob("*.txt"))
 # The pages with procedures, by their names in the scripts.
 PAGES = {it.name: it for it in sorted(manual.DOCS.glob("operate/*.md"))}
 PAGES["reference/tiered-storage.md"] = manual.DOCS / "reference/tiered-storage.md"
+# The commands of this section need several hosts, so the scenario `cluster-init` runs them in place of a script.
+ON_THREE_HOSTS = "production.md: A secured cluster"
 HEADING_OR_BLOCK = re.compile(r"^##+ ([^\n]+)|^ *```(\w*)\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
 NO_COMMANDS = ("properties", "json", "yaml", "text")
 
@@ -74,4 +76,4 @@ def read(script: Path, known: list[Command]) -> list[Step]:
 
 def never_run(scripts: list[Path], known: list[Command]) -> list[Command]:
     quoted = {command for script in scripts for step in read(script, known) for command in step.quoted}
-    return [it for it in known if it not in quoted]
+    return [it for it in known if it not in quoted and it.section != ON_THREE_HOSTS]
