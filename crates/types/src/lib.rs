@@ -57,6 +57,8 @@ pub mod system_topics;
 #[doc(hidden)]
 pub mod text;
 mod time;
+#[doc(hidden)]
+pub mod units;
 mod uuid;
 
 pub use cast::{Saturate, checked_len_i32};

@@ -9,6 +9,5 @@ pub mod records;
 pub mod repartition;
 pub mod schemas;
 pub mod topic_use;
-pub mod units;
 pub mod user_names;
 pub mod users;

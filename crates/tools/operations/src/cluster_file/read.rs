@@ -14,6 +14,7 @@ use ottla_client::admin::{
     quotas::{EntityType, QuotaEntity},
 };
 use ottla_types::text::{Escaped, Quoted, joined};
+use ottla_types::units;
 use serde_saphyr::{Spanned, UserMessageFormatter};
 
 use super::{
@@ -22,7 +23,6 @@ use super::{
     settings,
     syntax::{self, Document, Entries, Text},
 };
-use crate::units;
 
 /// The size of the largest file.
 pub const MAX_BYTES: usize = 16 << 20;

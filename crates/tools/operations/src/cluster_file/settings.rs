@@ -2,10 +2,14 @@
 
 use ottla_client::internal::throttles::{LOG_DIR_RATE_KEY, RATE_KEYS, REPLICA_KEYS};
 use ottla_config::{Key, Scope, Type, Value};
-use ottla_types::{repartition::Partitioner, system_topics::OwnSetting, text::Escaped};
+use ottla_types::{
+    repartition::Partitioner,
+    system_topics::OwnSetting,
+    text::Escaped,
+    units::{self, Quantity},
+};
 
 use super::Subject;
-use crate::units::{self, Quantity};
 
 /// The reason why a file cannot have a setting.
 #[derive(Debug, thiserror::Error)]

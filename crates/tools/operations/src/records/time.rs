@@ -1,8 +1,7 @@
 //! The times that people type to select records.
 
 use jiff::{Timestamp, civil::DateTime, tz::TimeZone};
-
-use crate::units;
+use ottla_types::units;
 
 /// A smaller number is more likely meant as seconds, as a date or as an age.
 const LEAST_MILLIS: i64 = 1_000_000_000_000;
@@ -55,9 +54,7 @@ fn age(text: &str) -> Option<i64> {
         return Some(0);
     }
     let text = text.strip_prefix('-').unwrap_or(text);
-    units::sum(text.strip_suffix(" ago").unwrap_or(text), |unit| {
-        units::milliseconds_in(if unit == "m" { "min" } else { unit })
-    })
+    units::span(text.strip_suffix(" ago").unwrap_or(text))
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Durations and sizes in the values of settings.
 
-use ottla_operations::units::Quantity;
+use ottla_types::units::Quantity;
 
 use crate::{
     error::{Error, Result},

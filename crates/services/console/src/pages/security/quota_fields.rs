@@ -1,7 +1,7 @@
 //! Quotas and their entities in forms, URLs and command lines.
 
 use ottla_client::admin::quotas::{EntityType, NameFilter, QuotaEntity};
-use ottla_operations::units;
+use ottla_types::units;
 
 use crate::{
     command::CommandLine,

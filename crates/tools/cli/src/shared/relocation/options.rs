@@ -43,7 +43,7 @@ pub(crate) struct Options {
 /// A whole number with an optional unit. `K`, `M` and `G` alone are powers of 1024.
 pub(crate) fn rate(text: &str) -> Result<u64, String> {
     let bare = text.trim().trim_end_matches("/s").parse().ok();
-    let rate = bare.or_else(|| ottla_operations::units::Quantity::ByteRate.parse(text));
+    let rate = bare.or_else(|| ottla_types::units::Quantity::ByteRate.parse(text));
     let rate = rate.filter(|rate| *rate > 0).map(i64::cast_unsigned);
     rate.ok_or_else(|| {
         "expected a positive whole number of bytes, such as 1048576, 20MB or 1GiB".to_owned()

@@ -1,6 +1,6 @@
 //! The keys that `--alter` sets and deletes.
 
-use ottla_operations::units;
+use ottla_types::units;
 use ottla_types::{java::sort_like_hash_map, text::Quoted};
 
 use super::entities::EntityType;

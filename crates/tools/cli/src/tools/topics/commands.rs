@@ -123,7 +123,7 @@ fn configs(parsed: &Parsed) -> Result<Vec<(String, String)>, Exception> {
         match split_config(argument) {
             Some((key, value)) => {
                 configs.retain(|(other, _)| other != key);
-                let number = ottla_operations::units::convert(key, value);
+                let number = ottla_types::units::convert(key, value);
                 configs.push((
                     key.to_owned(),
                     number.map_or_else(|| value.to_owned(), |it| it.to_string()),

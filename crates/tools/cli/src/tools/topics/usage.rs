@@ -6,11 +6,11 @@ use ottla_client::{Admin, ClientError, TopicListing};
 use ottla_operations::{
     clients::Listing,
     topic_use::{Last, TopicUse, Uses, Verdict, is_unavailable},
-    units,
 };
 use ottla_types::{
     Saturate,
     text::{Escaped, Quoted, abridged, counted, duration},
+    units,
 };
 use serde_json::{Value, json};
 

@@ -41,8 +41,15 @@ pub fn convert(name: &str, text: &str) -> Option<i64> {
     Quantity::of(name)?.parse(text)
 }
 
+/// The milliseconds of a delay or an age, such as `1h30m`. Unlike in a setting, `m` stands for minutes.
+pub fn span(text: &str) -> Option<i64> {
+    sum(text, |unit| {
+        milliseconds_in(if unit == "m" { "min" } else { unit })
+    })
+}
+
 /// A bare `m` is left out, since a retention of `6m` may be meant as months.
-pub(crate) fn milliseconds_in(unit: &str) -> Option<i64> {
+fn milliseconds_in(unit: &str) -> Option<i64> {
     Some(match &*unit.to_ascii_lowercase() {
         "ms" | "millisecond" | "milliseconds" => 1,
         "s" | "sec" | "second" | "seconds" => 1000,
@@ -69,7 +76,7 @@ fn bytes_in(unit: &str) -> Option<i64> {
 }
 
 /// The sum of one or more numbers that each have a unit. Fractions are rounded to the nearest whole number.
-pub(crate) fn sum(text: &str, factor_of: impl Fn(&str) -> Option<i64>) -> Option<i64> {
+fn sum(text: &str, factor_of: impl Fn(&str) -> Option<i64>) -> Option<i64> {
     let mut rest = text.trim();
     let mut total = None;
     while !rest.is_empty() {
@@ -91,9 +98,8 @@ pub(crate) fn sum(text: &str, factor_of: impl Fn(&str) -> Option<i64>) -> Option
 
 #[cfg(test)]
 mod tests {
-    use ottla_types::text::{duration, size};
-
     use super::*;
+    use crate::text::{duration, size};
 
     #[test]
     fn printed_amounts_are_read_back() {
