@@ -34,6 +34,8 @@ public final class Interop {
             case "administer" -> Administrator.run(rest.get(0));
             case "guarded-load" -> GuardedLoad.run(rest.get(0), rest.get(1), rest.get(2));
             case "read-settings" -> SettingReaders.run(Path.of(rest.get(0)), Path.of(rest.get(1)));
+            case "write-delayed" -> Delayed.write(rest.get(0), rest.get(1));
+            case "read-delayed" -> Delayed.read(rest.get(0), rest.get(1), rest.get(2));
             case "mirrored" -> Mirrored.run();
             case "parity-workload" -> ParityWorkload.run();
             case "parity-operator" -> ParityOperator.run(rest.get(0));

@@ -1,4 +1,4 @@
-# Tests of the rules for outages, links and groups: promtool test rules packaging/monitoring/alerts-test.yml
+# Tests of the rules for outages, links, delayed delivery and groups: promtool test rules packaging/monitoring/alerts-test.yml
 rule_files: [alerts.yml]
 tests:
   - name: all nodes fail or vanish, beside a cluster that has lost only the target of its cluster metrics
@@ -19,6 +19,21 @@ tests:
       - expr: *down
         eval_time: 25h
         exp_samples: [{labels: '{job="ottla-failed"}', value: 1}]
+
+  - name: one stalled partition of a waiting topic
+    interval: 1m
+    input_series:
+      - {series: 'ottla_delivery_stalled{job="ottla",instance="1",topic="t",partition="0"}', values: 0x10}
+      - {series: 'ottla_delivery_stalled{job="ottla",instance="2",topic="t",partition="1"}', values: 0x4 1x5}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: OttlaDeliveryStalled}
+      - eval_time: 8m
+        alertname: OttlaDeliveryStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ottla, topic: t}
+            exp_annotations:
+              summary: The due records of t are not delivered.
+              description: "Run: ottla health"
 
   - name: a failure that only one leader knows
     interval: 1m

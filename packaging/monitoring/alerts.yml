@@ -203,6 +203,16 @@ groups:
         annotations:
           summary: "The source of the link {{ $labels.link }} has deleted records of {{ $labels.topic }} before they were copied."
 
+  - name: ottla-delivery
+    rules:
+      - alert: OttlaDeliveryStalled
+        expr: max by (job, topic) (ottla_delivery_stalled{job=~"ottla.*"}) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The due records of {{ $labels.topic }} are not delivered."
+          description: "Run: ottla health"
+
   - name: ottla-performance
     rules:
       - alert: OttlaSlowJournal

@@ -306,7 +306,7 @@ impl Broker {
 
     pub(crate) fn end(mut self, ending: Ending) -> Result<Stopped, StartError> {
         #[cfg(feature = "console")]
-        self.services.stop_links();
+        self.services.stop_log_users();
         self.admin.set_stopping();
         self.running.end(ending)?;
         Ok(Stopped {

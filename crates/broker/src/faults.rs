@@ -18,8 +18,9 @@ use tracing::{info, warn};
 use self::responses::Answer;
 use crate::error::StartError;
 
-/// The parts of a node that use the clients' listener for their visitors. Only a fault that names them applies to them.
-const BUILT_IN_CLIENTS: [&str; 3] = [
+/// The parts of a node that may use the clients' listener. Only a fault that names them applies to them.
+const BUILT_IN_CLIENTS: [&str; 4] = [
+    client_ids::DELIVERY,
     client_ids::REGISTRY,
     client_ids::CONSOLE,
     client_ids::EXPORTER,

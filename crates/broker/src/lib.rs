@@ -38,7 +38,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! The default features `tls`, `kerberos`, `console`, `schemas`, `rest`, `tiering`, `cloud`, `backup` and `linking` can be turned off. A
+//! The default features `tls`, `kerberos`, `console`, `schemas`, `rest`, `tiering`, `cloud`, `backup`, `linking` and `delivery` can be turned off. A
 //! setting that needs one then stops the start.
 
 #[cfg_attr(not(feature = "console"), path = "no_admin.rs")]

@@ -5,6 +5,8 @@
 
 mod backup;
 mod connections;
+#[cfg(feature = "delivery")]
+mod delivery;
 mod disks;
 mod file_system;
 #[cfg(feature = "linking")]
@@ -55,6 +57,8 @@ struct Shared {
     store: store::StoreMetrics,
     #[cfg(feature = "linking")]
     links: OnceLock<Weak<ottla_cluster_links::Service>>,
+    #[cfg(feature = "delivery")]
+    delivery: OnceLock<Weak<ottla_delivery::Service>>,
     remote_totals: Mutex<tiering::Totals>,
     /// Locked for a whole scrape, and by nothing else.
     meters: Mutex<Meters<RateKey>>,
@@ -116,6 +120,11 @@ impl NodeMetrics {
         self.0.links.get_or_init(|| Arc::downgrade(service));
     }
 
+    #[cfg(feature = "delivery")]
+    pub(crate) fn attach_delivery(&self, service: &Arc<ottla_delivery::Service>) {
+        self.0.delivery.get_or_init(|| Arc::downgrade(service));
+    }
+
     pub(crate) fn requests(&self) -> &RequestMetrics {
         &self.0.requests
     }
@@ -173,6 +182,10 @@ impl NodeMetrics {
             #[cfg(feature = "linking")]
             if let Some(service) = shared.links.get().and_then(Weak::upgrade) {
                 linking::collect(out.scrape, &service);
+            }
+            #[cfg(feature = "delivery")]
+            if let Some(service) = shared.delivery.get().and_then(Weak::upgrade) {
+                delivery::collect(out.scrape, &service);
             }
             #[cfg(feature = "tiering")]
             shared.store.collect(out, node.config().tiering());

@@ -90,8 +90,14 @@ pub(crate) fn open_node(
         error!(target: LOGGER, "Error while loading log dir {path}: {}", with_causes(cause));
         warn!(target: LOGGER, "Stopping serving logs in dir {path}");
     }
-    let incarnation = entropy::uuid()?;
     let roles = &config.identity.roles;
+    let mut incarnation = entropy::uuid()?;
+    if cfg!(feature = "delivery") || !roles.broker {
+        // The quorum adds the flags that do not depend on the build.
+        incarnation = ottla_metadata::Consent::default()
+            .with_delivery()
+            .stamp(incarnation);
+    }
     let mut quorum = Quorum::open(
         QuorumStart {
             fs: directories.file_system(),

@@ -1,4 +1,4 @@
-//! The background services of a broker: automatic balancing, the backup, links, and the check of the controllers' disks.
+//! The background services of a broker: automatic balancing, the backup, links, delayed delivery, and the check of the controllers' disks.
 //!
 //! Each is a client of the cluster with the node's credentials. It runs on a [`ServiceThread`], needs no HTTP port, and is
 //! idle until the node serves clients.
@@ -8,6 +8,8 @@ mod backup;
 mod backup_settings;
 mod balancer;
 mod controller_disks;
+#[cfg(feature = "delivery")]
+mod delivery;
 #[cfg(feature = "linking")]
 mod linking;
 
@@ -22,7 +24,8 @@ use crate::{
 /// The threads of the services, which end when this is dropped.
 #[derive(Debug, Default)]
 pub(crate) struct Services {
-    links: Option<ServiceThread>,
+    /// The services that use the node's logs directly.
+    with_logs: Vec<ServiceThread>,
     others: Vec<ServiceThread>,
 }
 
@@ -49,13 +52,20 @@ impl Services {
         {
             let links = linking::start(shared, dispatch);
             let links = links.map_err(StartError::system("start the thread of the links"))?;
-            services.links = Some(links);
+            services.with_logs.push(links);
+        }
+        #[cfg(feature = "delivery")]
+        {
+            let delivery = delivery::start(shared, dispatch);
+            let delivery =
+                delivery.map_err(StartError::system("start the thread of delayed delivery"))?;
+            services.with_logs.push(delivery);
         }
         Ok(services)
     }
 
-    /// Stops the links. They append to the node's logs directly, so they must end before the logs close.
-    pub(crate) fn stop_links(&mut self) {
-        drop(self.links.take());
+    /// Stops the links and delayed delivery, which must end before the logs close.
+    pub(crate) fn stop_log_users(&mut self) {
+        self.with_logs.clear();
     }
 }

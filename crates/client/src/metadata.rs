@@ -5,9 +5,14 @@ use std::{collections::BTreeMap, sync::Arc};
 use ottla_protocol::messages::{
     DescribeClusterResponse, MetadataRequest, MetadataResponse, metadata_response,
 };
-use ottla_types::{ErrorCode, Uuid, extensions::tags, repartition::Partitioner};
+use ottla_types::{
+    ErrorCode, Uuid,
+    delivery::{Delays, Label, Mistake, Outline},
+    extensions::tags,
+    repartition::Partitioner,
+};
 
-use crate::{BrokerNode, producer::home_of_key};
+use crate::{BrokerNode, ProduceRecord, producer::home_of_key};
 
 /// The brokers of a cluster, and the topics that a metadata request asked about.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -35,6 +40,9 @@ pub struct TopicMetadata {
     pub partitions: Vec<PartitionMetadata>,
     /// The topic's setting `ottla.partitioner`, which a repartition records. Only a request that names the topic returns it.
     pub partitioner: Option<Partitioner>,
+    /// The target and the delays of a waiting topic. Only a request that names the topic returns them.
+    #[doc(hidden)]
+    pub delays: Option<Delays>,
 }
 
 impl TopicMetadata {
@@ -45,7 +53,32 @@ impl TopicMetadata {
         home_of_key(self.partitioner, key, self.partitions.len())
     }
 
-    /// Makes a `request` that names topics ask for their [`partitioner`](Self::partitioner).
+    /// The topic after which the subjects of this topic's schemas are named: the target of a waiting topic, or else `name`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn schema_topic<'a>(&'a self, name: &'a str) -> &'a str {
+        self.delays.as_ref().map_or(name, |it| &it.target)
+    }
+
+    /// Checks a record as the leader of a waiting topic would, at `now_ms`. Other topics accept every record.
+    ///
+    /// # Errors
+    /// The first reason against the record.
+    #[doc(hidden)]
+    pub fn check_time(&self, record: &ProduceRecord<'_>, now_ms: i64) -> Result<(), Mistake> {
+        let Some(delays) = &self.delays else {
+            return Ok(());
+        };
+        let outline = Outline {
+            timestamp: record.timestamp.unwrap_or(now_ms),
+            has_key: record.key.is_some(),
+            has_value: record.value.is_some(),
+        };
+        let label = Label::read(record.headers.iter().map(|it| (it.key, it.value)));
+        delays.check(label, outline, self.partitions.len(), now_ms)
+    }
+
+    /// Makes a `request` that names topics ask for their [`partitioner`](Self::partitioner) and their delays.
     #[doc(hidden)]
     pub fn ask_for_partitioner(request: &mut MetadataRequest<'_>, version: i16) {
         /// The first version with tagged fields.
@@ -149,5 +182,7 @@ fn topic_of(topic: &metadata_response::MetadataResponseTopic<'_>) -> TopicMetada
         partitions,
         partitioner: (topic.unknown_tags.get(tags::PARTITIONER))
             .and_then(|name| Partitioner::named(str::from_utf8(name).ok()?)),
+        delays: (topic.unknown_tags.get(tags::DELIVERY))
+            .and_then(|text| Delays::parse(str::from_utf8(text).ok()?)),
     }
 }

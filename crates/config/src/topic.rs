@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_types::{
     BrokerId, PartitionIndex,
     cluster_mirror::{self, CopyOf, MirrorState},
+    delivery::{self, Delays},
     repartition::{self, Partitioner, Role},
     system_topics::RESTORE_IN_PROGRESS,
 };
@@ -113,6 +114,9 @@ pub struct TopicConfig {
     /// `ottla.partitioner`
     #[doc(hidden)]
     pub partitioner: Option<Partitioner>,
+    /// The delays of a waiting topic.
+    #[doc(hidden)]
+    pub delays: Option<Delays>,
     access: TopicAccess,
     /// Whether the log start follows that of a link's source.
     follows_source: bool,
@@ -133,6 +137,7 @@ impl TopicConfig {
         let internal: Option<i32> = values.get("internal.segment.bytes");
         let role: String = values.get(repartition::STATE);
         let role = Role::parse(&role);
+        let target: String = values.get(delivery::TARGET);
         let mut config = Self {
             segment_bytes: internal.unwrap_or_else(|| values.get("segment.bytes")),
             segment_ms: values.get("segment.ms"),
@@ -178,6 +183,11 @@ impl TopicConfig {
             remote_copy_lag_ms: values.get("remote.copy.lag.ms"),
             remote_copy_lag_bytes: values.get("remote.copy.lag.bytes"),
             partitioner: Partitioner::named(&values.get::<String>("ottla.partitioner")),
+            delays: (!target.trim().is_empty()).then(|| Delays {
+                target: target.trim().into(),
+                fixed_ms: Some(values.get(delivery::DELAY)).filter(|it| *it >= 0),
+                max_ms: values.get(delivery::MAX_DELAY),
+            }),
             access: TopicAccess {
                 is_repartitioning: role.is_some(),
                 is_being_replaced: role.is_some_and(Role::is_sealed),
@@ -187,7 +197,7 @@ impl TopicConfig {
             },
             follows_source: mirror_state.is_copy() && copy_of().is_none_or(|it| it.follows_start),
         };
-        if role.is_some() {
+        if role.is_some() || config.delays.is_some() {
             config.suspend_cleanup();
         }
         config

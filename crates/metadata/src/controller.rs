@@ -29,6 +29,7 @@ mod create_topics;
 mod delegation_tokens;
 mod delete_topics;
 mod deleted_notes;
+mod delivery;
 mod drained;
 mod early;
 mod elections;

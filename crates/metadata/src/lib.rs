@@ -43,6 +43,8 @@ mod controller;
 pub mod deleted;
 #[doc(hidden)]
 pub mod deleted_remains;
+#[doc(hidden)]
+pub mod delivery;
 mod fault;
 mod features;
 mod image;

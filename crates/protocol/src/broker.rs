@@ -5,6 +5,7 @@
 
 pub mod client_report;
 pub mod deleted_topics;
+pub mod delivery_status;
 pub mod fetch_errors;
 pub mod hash;
 pub mod health_report;

@@ -61,7 +61,11 @@ paths:
     post:
       summary: Produce records
       description: The brokers create a missing topic if their settings and the caller's rights allow it. A refused request creates none.
-      parameters: [{ $ref: "#/components/parameters/Notation" }]
+      parameters: &of-records
+        - $ref: "#/components/parameters/Notation"
+        - $ref: "#/components/parameters/DeliverIn"
+        - $ref: "#/components/parameters/DeliverAt"
+        - $ref: "#/components/parameters/DeliverId"
       requestBody: { $ref: "#/components/requestBodies/Records" }
       responses:
         "200": { $ref: "#/components/responses/Produced" }
@@ -79,6 +83,9 @@ paths:
         - { name: key_field, in: query, description: The path of the key in a JSON body., schema: { type: string, examples: [order.id] } }
         - { name: keep_headers, in: query, description: "The headers that the record gets, separated by commas.", schema: { type: string } }
         - { name: notation, in: query, schema: { enum: [readable, plain, standard], default: readable } }
+        - $ref: "#/components/parameters/DeliverIn"
+        - $ref: "#/components/parameters/DeliverAt"
+        - $ref: "#/components/parameters/DeliverId"
       requestBody: { content: { application/json: { schema: {} }, application/octet-stream: { schema: { type: string } } } }
       responses:
         "200":
@@ -130,7 +137,7 @@ paths:
         default: { $ref: "#/components/responses/Error" }
     post:
       summary: Produce records to one partition
-      parameters: [{ $ref: "#/components/parameters/Notation" }]
+      parameters: *of-records
       requestBody: { $ref: "#/components/requestBodies/Records" }
       responses:
         "200": { $ref: "#/components/responses/Produced" }
@@ -369,7 +376,7 @@ paths:
     parameters: &of-v3 [{ $ref: "#/components/parameters/Cluster" }, { $ref: "#/components/parameters/Topic" }]
     post:
       summary: Produce a record, or a stream of records
-      parameters: [{ $ref: "#/components/parameters/Notation" }]
+      parameters: *of-records
       description: |
         The body may have any number of objects, with only white space between them. Their reports come in order, one on each line, while
         the request is open. Check each `error_code`: only a single object with a Content-Length gets its error as the HTTP status too.
@@ -386,7 +393,7 @@ paths:
     parameters: *of-v3
     post:
       summary: Produce up to ten records
-      parameters: [{ $ref: "#/components/parameters/Notation" }]
+      parameters: *of-records
       requestBody:
         required: true
         content:
@@ -429,6 +436,10 @@ components:
     Format:
       { name: format, in: query, description: By default the format in the Accept header., schema: { $ref: "#/components/schemas/Format" } }
     Headers: { name: headers, in: query, description: Whether records have their headers., schema: { type: boolean, default: false } }
+    DeliverIn: { name: deliver_in, in: query, description: "In a waiting topic, the delay of the records.", schema: { type: string, examples: [30m] } }
+    DeliverAt: { name: deliver_at, in: query, description: "In a waiting topic, the time of delivery.", schema: { type: string, format: date-time } }
+    DeliverId:
+      { name: deliver_id, in: query, description: "In a waiting topic, the id by which a record replaces or cancels another.", schema: { type: string, minLength: 1 } }
     Notation:
       name: notation
       in: query

@@ -150,6 +150,20 @@ extensions! {
             "ListOffsets: the recent fetches of deleted records. OffsetFetch: the largest recent step of a committed offset. Needs the usual rights of these requests.";
         HIDDEN_PRODUCERS: u32 = 0x4f71, "ListTransactions by producer ids: whether ACLs hide the transactional id of one of them.";
         PARTITIONER: u32 = 0x4f72, "Metadata: the `ottla.partitioner` of each topic that has one. Needs Describe on the topic.";
+        DELIVERY: u32 = 0x4f73,
+            "ListOffsets: the records that wait in a partition. The response to `PARTITIONER`: the target and the delays of a waiting topic. Needs Describe on the topic.";
+    }
+
+    "Headers of delayed delivery":
+    /// These record headers have a meaning in waiting topics and their targets. Each value is text.
+    mod delivery_headers {
+        PREFIX: &str = "ottla.deliver.", "The prefix of all these headers. A waiting topic refuses other headers that have it.";
+        AT: &str = "ottla.deliver.at", "The time at which the record is due.";
+        IN: &str = "ottla.deliver.in", "The delay after the record's timestamp.";
+        ID: &str = "ottla.deliver.id", "The id by which a later record with the same key replaces or cancels this one.";
+        WRITTEN: &str = "ottla.deliver.written", "On a delivered record: its timestamp in the waiting topic.";
+        REPEAT: &str = "ottla.deliver.repeat", "On a delivered record: another cluster may have delivered it before a failover.";
+        POSITION: &str = "ottla.deliver.position", "Marks the records in which the brokers store how far a partition is delivered.";
     }
 
     "Client ids":
@@ -162,6 +176,7 @@ extensions! {
         REGISTRY: &str = "ottla-schema-registry", "The schema registry. It is exempt from quotas on the inter-broker listener, if it has ClusterAction.";
         BACKUP: &str = "ottla-backup", "The backup.";
         BALANCER: &str = "ottla-balance", "Automatic balancing.";
+        DELIVERY: &str = "ottla-delivery", "Delayed delivery. With ClusterAction, it may write positions, and its records skip schema validation.";
         CONSOLE: &str = "ottla-console", "The web console.";
         REST_PROXY: &str = "ottla-rest-proxy", "The REST proxy. It has the rights and the quotas of its callers.";
         EXPORTER: &str = "ottla-exporter", "The collector of `/metrics/cluster`.";
@@ -188,6 +203,7 @@ extensions! {
         RESTORE_PROBE_TOPIC: &str = "ottla-restore-probe", "The topic name with which `ottla restore` asks about new topics.";
         RECEIPT_PRINCIPAL: &str = "User:restored-", "The prefix of the principals in temporary DENY ACLs, which record the ACLs that a restore has created.";
         PROBE_TRANSACTION: &str = "__ottla_health_probe", "The transactional id with which tools test whether they may describe all transactions.";
+        DELIVERY_TRANSACTION: &str = "__ottla_delivery-", "The prefix of the transactional ids of delayed delivery. The topic id and the partition follow.";
         PROBE_GROUP: &str = "ottla-probe-", "The prefix of the group ids with which an embedded cluster waits for its coordinators. No such group is created.";
         RESERVED_ID_SUBJECT: &str = "ottla-reserved-id", "The subject that holds a schema id briefly during an import, so that new ids follow it.";
         EVENT_STREAM: &str = "ottla-event-stream", "The library name of the REST proxy's event streams. They follow a repartition, so it does not wait for them.";

@@ -20,6 +20,8 @@
 mod cast;
 #[doc(hidden)]
 pub mod cluster_mirror;
+#[doc(hidden)]
+pub mod delivery;
 // Shared by the crates of this workspace, and not part of the public API.
 #[doc(hidden)]
 pub mod effort;

@@ -11,7 +11,7 @@ pub use crate::extensions::{
     topic_settings::{HIGHEST_SCHEMA_ID, OWNER, RESTORE_IN_PROGRESS, RESTORE_SOURCE},
 };
 use crate::{
-    cluster_mirror,
+    cluster_mirror, delivery,
     repartition::{self, Partitioner},
     text::shell_word,
 };
@@ -105,7 +105,8 @@ pub struct SystemTopic {
 }
 
 const COMPACTED: &[Rule] = &[Rule::exactly("cleanup.policy", "compact")];
-const UNLIMITED: &[Rule] = &[
+/// The settings with which a topic keeps all its records.
+pub const UNLIMITED: &[Rule] = &[
     Rule::exactly("cleanup.policy", "delete"),
     Rule::exactly("retention.ms", "-1"),
     Rule::exactly("retention.bytes", "-1"),
@@ -129,6 +130,15 @@ const WRITABLE: &[Rule] = &[
     Rule::exactly("ottla.key.schema.data.validation", "false"),
     Rule::exactly("ottla.value.schema.data.validation", "false"),
     Rule::exactly(RESTORE_IN_PROGRESS, "false"),
+];
+
+/// The settings that a waiting topic needs besides [`UNLIMITED`].
+pub const WAITING: &[Rule] = &[
+    Rule::exactly("remote.storage.enable", "false"),
+    Rule::exactly("confluent.key.schema.validation", "false"),
+    Rule::exactly("confluent.value.schema.validation", "false"),
+    Rule::exactly("ottla.key.schema.data.validation", "false"),
+    Rule::exactly("ottla.value.schema.data.validation", "false"),
 ];
 
 /// The rule for topics with a fixed name. A link copies and seals marked topics, such as the registry's, but none of these.
@@ -358,6 +368,8 @@ pub enum OwnSetting {
     Restore,
     /// A check of records that depends on the topic's name and on its cluster's registry, or on its number of partitions.
     Validation,
+    /// The delivery of a waiting topic. A link's copy has it too, since it delivers only when it is opened. A mirror's copy lacks it.
+    Delivery,
     /// A choice that suits a copy of the topic too.
     Portable,
 }
@@ -380,6 +392,9 @@ impl OwnSetting {
             | "ottla.key.schema.data.validation"
             | "ottla.value.schema.data.validation"
             | Partitioner::SETTING => Some(Self::Validation),
+            delivery::TARGET | delivery::DELAY | delivery::MAX_DELAY | delivery::PAUSED => {
+                Some(Self::Delivery)
+            }
             "ottla.acks.all.sync" | "ottla.produce.validation" => Some(Self::Portable),
             _ => None,
         }

@@ -42,7 +42,7 @@ def _python(_client: str) -> list[str | Path]:
     return ["env", f"PYTHONPATH={python_libraries()}", sys.executable, DRIVERS / "python/matrix_driver.py"]
 
 
-def _go(client: str) -> list[str | Path]:
+def go_program(client: str) -> list[str | Path]:
     module = DRIVERS / "go"
 
     def build(home: Path) -> None:
@@ -76,9 +76,9 @@ def _java(client: str) -> list[str | Path]:
 
 
 CLIENTS: dict[str, Callable[[str], list[str | Path]]] = {
-    "kafka-go": _go,
-    "sarama": _go,
-    "franz-go": _go,
+    "kafka-go": go_program,
+    "sarama": go_program,
+    "franz-go": go_program,
     "kafkajs": _javascript,
     "platformatic": _javascript,
     "kafka-python": _python,

@@ -5,6 +5,7 @@ mod access;
 mod application;
 mod coordinators;
 mod copying;
+mod delivery;
 mod failures;
 mod groups;
 mod interrupted;

@@ -12,6 +12,7 @@ mod conventions;
 mod cut;
 mod daily;
 mod data;
+mod delivery;
 mod drain;
 mod group_status;
 mod groups;

@@ -1,6 +1,7 @@
 //! The REST proxy of a node, of a local cluster, and as a process of its own.
 
 mod consuming;
+mod delivery;
 mod http;
 mod missing_topics;
 mod producing;

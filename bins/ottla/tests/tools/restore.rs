@@ -1,6 +1,7 @@
 //! The backup, and `ottla restore`.
 
 mod backup_tool;
+mod delivery;
 mod ids;
 mod locked;
 mod losses;

@@ -15,14 +15,10 @@ use ottla_cluster_links::{Service, Subject};
 use ottla_metadata::{Image, state::ConfigKind};
 use ottla_node::{MirrorReporter, Resource};
 use ottla_types::cluster_mirror::{MirrorState, STATE, STATE_TOPIC};
-use tokio::time::sleep;
 
 use self::host::NodeHost;
 use crate::{
-    admin::{
-        Shared,
-        clients::{self, PerCertificate},
-    },
+    admin::{Shared, clients},
     threads::{
         dispatch::Dispatch,
         service_thread::{ServiceThread, Stop},
@@ -31,8 +27,8 @@ use crate::{
 
 /// The time between two looks at the metadata of a cluster without links.
 const IDLE_INTERVAL: Duration = Duration::from_millis(250);
-/// The time between two looks at the certificates, and the pause after a failure.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The pause after a failure.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts the thread, and adds the links to the node's reports and metrics.
 pub(super) fn start(shared: &Arc<Shared>, dispatch: &Dispatch) -> io::Result<ServiceThread> {
@@ -65,10 +61,12 @@ fn run(shared: &Arc<Shared>, service: &Service, stop: &Stop) {
     let mut pause = IDLE_INTERVAL;
     while !stop.is_requested_within(std::mem::replace(&mut pause, IDLE_INTERVAL)) {
         if is_needed()
-            && let Err(reason) = stop.run(Box::pin(serve(shared, service)))
+            && let Err(reason) = stop.run(Box::pin(clients::serve_as_node(shared, |it| {
+                service.run(it)
+            })))
         {
             service.set_problem(Some(reason));
-            pause = CHECK_INTERVAL;
+            pause = RETRY_INTERVAL;
         }
     }
 }
@@ -80,26 +78,6 @@ fn has_links(image: &Image) -> bool {
         &*it.name == STATE_TOPIC
             || image.configs().value(ConfigKind::TOPIC, &it.name, STATE) == stopping
     })
-}
-
-/// Runs the links until the node's certificates change.
-async fn serve(shared: &Arc<Shared>, service: &Service) -> Result<(), String> {
-    let (cached, listener) = (
-        PerCertificate::default(),
-        &shared.config.listeners.inter_broker,
-    );
-    let connect = || cached.get(shared, listener, |it| clients::of_node(it).map(Arc::new));
-    let connector = connect().await?;
-    let changed = async {
-        while Arc::ptr_eq(&connect().await?, &connector) {
-            sleep(CHECK_INTERVAL).await;
-        }
-        Ok(())
-    };
-    tokio::select! {
-        outcome = changed => outcome,
-        () = service.run((*connector).clone()) => Ok(()),
-    }
 }
 
 /// The node's way to the state of the links.

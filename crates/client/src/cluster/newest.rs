@@ -125,6 +125,7 @@ mod tests {
             isr: Vec::new(),
         };
         let topic = TopicMetadata {
+            delays: None,
             error: ErrorCode::NONE,
             id: Uuid::from_entropy([id; 16]).unwrap(),
             is_internal: false,

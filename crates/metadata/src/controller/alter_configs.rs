@@ -10,12 +10,13 @@ use ottla_protocol::metadata::{ClearElrRecord, MetadataRecord, PartitionChangeRe
 use ottla_types::{
     BrokerId, ErrorCode,
     extensions::Right,
-    system_topics::{HIGHEST_SCHEMA_ID, OWNER, RELEASED, RESTORE_DONE, RESTORE_SOURCE},
+    system_topics::{HIGHEST_SCHEMA_ID, OWNER, OwnSetting, RELEASED, RESTORE_DONE, RESTORE_SOURCE},
 };
 
 use super::{
     Command, Controller, Draft, MIN_ISR, create_topics::EXCESSIVE_BATCH,
-    protection::keep_highest_id, restore::release_held, topic_name::check_topic_name,
+    delivery::is_fixed_by_delivery, protection::keep_highest_id, restore::release_held,
+    topic_name::check_topic_name,
 };
 use crate::{
     Refusal, VersionedRecord,
@@ -255,6 +256,8 @@ impl Controller {
             let is_note = key.starts_with(HIGHEST_SCHEMA_ID)
                 || key.starts_with(RESTORE_DONE)
                 || *key == ottla_types::repartition::Partitioner::SETTING
+                || OwnSetting::of(key) == Some(OwnSetting::Delivery)
+                || is_fixed_by_delivery(&current, key)
                 || resource.kind == ConfigKind::TOPIC
                     && Right::of_topic_setting(key) == Some(Right::AlterCluster)
                 || *key == OWNER && *value != RELEASED;
@@ -291,13 +294,19 @@ impl Controller {
             &mut next,
         );
         let noted = self.note_takeover(current, &mut next);
-        let next = &next;
         // Brokers reload keys whose value points to something, such as a key store, that changed.
         let always = resource.kind == ConfigKind::BROKER;
-        let changed: Vec<&str> = altered
+        let mut changed: Vec<&str> = altered
             .chain(noted)
             .filter(|key| always || current.get(*key) != next.get(*key))
             .collect();
+        let topic = self.image.topics().by_name(&resource.name);
+        if let Some(topic) = topic.filter(|_| resource.kind == ConfigKind::TOPIC) {
+            let added =
+                self.shape_delivery(&topic.name, topic.partitions.len(), &mut next, &changed)?;
+            changed.extend(added);
+        }
+        let next = &next;
         self.check_min_isr(resource, next, &changed)?;
         if always && changed.contains(&CORDONED_DIRS) {
             self.check_cordoning(current, next)?;
@@ -321,7 +330,10 @@ impl Controller {
         if *kind == ConfigKind::TOPIC && !self.is_registry_topic(name, next) {
             // Only changed keys count, so that a topic from before the policy can still be altered.
             let policy = self.effective.topic_policy();
-            for (key, value) in changed.iter().filter_map(|key| next.get_key_value(*key)) {
+            let chosen = changed
+                .iter()
+                .filter(|key| !is_fixed_by_delivery(next, key));
+            for (key, value) in chosen.filter_map(|key| next.get_key_value(*key)) {
                 policy.check_config(name, key, value)?;
             }
         }

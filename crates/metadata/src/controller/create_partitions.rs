@@ -7,7 +7,11 @@ use std::collections::BTreeMap;
 use ottla_types::{BrokerId, ErrorCode, PartitionIndex, Saturate};
 
 use super::{Command, Controller, Draft, MAX_RECORDS_PER_DECISION};
-use crate::{Refusal, state::Partition};
+use crate::{
+    Refusal,
+    delivery::{Targets, targets},
+    state::Partition,
+};
 
 /// Adds partitions to topics. Reply: the outcome per topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,8 +55,9 @@ impl Command for CreatePartitions {
             })
             .collect();
         let is_single = |topic: &&MorePartitions| times.get(topic.name.as_str()) == Some(&1);
+        let targets = targets(&controller.image);
         for topic in self.topics.iter().filter(is_single) {
-            let outcome = controller.add_partitions(topic, draft);
+            let outcome = controller.add_partitions(topic, &targets, draft);
             outcomes.push((topic.name.clone(), outcome));
         }
         if self.validate_only {
@@ -75,6 +80,7 @@ impl Controller {
     fn add_partitions(
         &mut self,
         request: &MorePartitions,
+        targets: &Targets,
         draft: &mut Draft,
     ) -> Result<(), Refusal> {
         let Some(topic) = self.image.topics().by_name(&request.name).cloned() else {
@@ -84,6 +90,7 @@ impl Controller {
         let additional = self.check_count(request, current)?;
         self.check_may_grow(&request.name, request.count)?;
         self.check_no_repartition(&request.name)?;
+        self.check_paired_growth(&request.name, request.count, targets)?;
         let policy = self.effective.topic_policy();
         policy.check_partitions(&request.name, request.count)?;
         let replication_factor = topic

@@ -12,6 +12,7 @@ use ottla_types::{
 
 use super::{
     Command, Controller, Draft, MAX_RECORDS_PER_DECISION,
+    delivery::is_fixed_by_delivery,
     placement::{self, UsableBroker},
     topic_name::check_topic_name,
 };
@@ -146,7 +147,7 @@ impl Controller {
 
     fn requested_partitions(&self, topics: &[&NewTopic]) -> usize {
         let of = |topic: &&NewTopic| match (topic.assignments.len(), topic.num_partitions) {
-            (0, -1) => self.effective.topics.num_partitions.saturate(),
+            (0, -1) => self.default_partitions(topic).saturate(),
             // A topic with an invalid count is checked too, so it counts.
             (0, count) => usize::try_from(count).unwrap_or(0).max(1),
             (assigned, _) => assigned,
@@ -170,6 +171,8 @@ impl Controller {
         }
         self.check_seal(&topic.name, &configs, &[ottla_types::repartition::STATE])?;
         self.shape_new_topic(&topic.name, partitions.len(), &mut configs)?;
+        let given = Vec::from_iter(topic.configs.iter().map(|(key, _)| key.as_str()));
+        self.shape_delivery(&topic.name, partitions.len(), &mut configs, &given)?;
         let inherited = self.inherit_highest_id(&topic.name, &mut configs);
         let version = self.image.features().metadata_version();
         let id = self.entropy.uuid();
@@ -212,8 +215,8 @@ impl Controller {
         policy.check_name(name)?;
         policy.check_partitions(name, partitions.len().saturate())?;
         policy.check_replication_factor(name, replicas.saturate())?;
-        configs
-            .iter()
+        (configs.iter())
+            .filter(|(key, _)| !is_fixed_by_delivery(configs, key))
             .try_for_each(|(key, value)| policy.check_config(name, key, value))
     }
 
@@ -270,7 +273,7 @@ impl Controller {
             return Err(Refusal::new(ErrorCode::INVALID_PARTITIONS, message));
         }
         let partitions = match topic.num_partitions {
-            -1 => self.effective.topics.num_partitions,
+            -1 => self.default_partitions(topic),
             given => given,
         };
         let replication_factor = match topic.replication_factor {

@@ -14,6 +14,7 @@ use ottla_protocol::{
 use ottla_types::{
     BrokerId, ErrorCode, LeaderEpoch, PartitionIndex, Saturate, TopicId,
     cluster_mirror::{LINK, STATE},
+    delivery,
     system_topics::SystemTopic,
     text::{counted, joined},
 };
@@ -287,6 +288,10 @@ impl Controller {
         if name != note.name {
             // A link would take the topic for the copy of the source's topic with the new name.
             settings.retain(|key, _| ![STATE, LINK].contains(&key.as_str()));
+            // The topic that has taken the old name may deliver the same records, as after `ottla cluster-links --reverse`.
+            if settings.contains_key(delivery::TARGET) {
+                settings.insert(delivery::PAUSED.to_owned(), "true".to_owned());
+            }
         }
         settings
     }

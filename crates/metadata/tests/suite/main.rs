@@ -3,6 +3,7 @@
 
 mod corpus;
 mod deleted;
+mod delivery;
 mod directories;
 mod early;
 mod features;

@@ -9,6 +9,7 @@ pub mod connections;
 pub mod controller;
 pub mod coordinators;
 pub mod dead_letters;
+pub mod delivery;
 pub mod disks;
 pub mod linking;
 pub mod logs;
@@ -40,6 +41,7 @@ pub static SECTIONS: &[&Section] = &[
     &tiering::SECTION,
     &backup::SECTION,
     &linking::SECTION,
+    &delivery::SECTION,
     &rest::SECTION,
     &coordinators::SECTION,
     &dead_letters::SECTION,

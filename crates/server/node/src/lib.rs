@@ -47,8 +47,8 @@ pub use context::{
 };
 pub use loggers::{LogLevel, Loggers};
 pub use messages::Message;
-pub use node::MirrorReporter;
 pub use node::{BackupReport, BackupStatus, ConfigCheck, Node};
+pub use node::{DeliveryReporter, MirrorReporter};
 pub use partitions::MirrorPosition;
 pub use partitions::{
     ApplyFault, CleaningFault, CleaningJob, CoordinatorTask, Directories, Directory,

@@ -8,6 +8,7 @@ mod auto_creations;
 mod backup;
 mod config_check;
 mod coordinator_moves;
+mod delivery;
 mod error_counts;
 mod fetchers;
 mod health;
@@ -41,7 +42,6 @@ use ottla_protocol::ApiKey;
 use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
 
-pub use self::linking::MirrorReporter;
 use self::{
     auto_creations::AutoCreations, coordinator_moves::CoordinatorMoves, error_counts::ErrorCounts,
     internal_replicas::Growth, lasting_errors::LastingErrors, missing_topics::RefusedCreations,
@@ -51,6 +51,7 @@ pub use self::{
     backup::{BackupReport, BackupStatus},
     config_check::ConfigCheck,
 };
+pub use self::{delivery::DeliveryReporter, linking::MirrorReporter};
 use crate::{
     admission::{Access, Admission, Caller, ConnectionFacts, Quotas, Rights},
     clients::Clients,
@@ -102,6 +103,7 @@ pub struct Node {
     config_check: OnceLock<Arc<dyn ConfigCheck>>,
     schema_validator: OnceLock<Arc<dyn SchemaValidator>>,
     backup: parking_lot::Mutex<Option<BackupReport>>,
+    delivery_reporter: OnceLock<Arc<dyn DeliveryReporter>>,
     mirror_reporter: OnceLock<Arc<dyn MirrorReporter>>,
 }
 
@@ -148,6 +150,7 @@ impl Node {
             config_check: OnceLock::new(),
             schema_validator: OnceLock::new(),
             backup: parking_lot::Mutex::new(None),
+            delivery_reporter: OnceLock::new(),
             mirror_reporter: OnceLock::new(),
         }
     }

@@ -81,9 +81,9 @@ pub use output::{CoordinatorTask, Output};
 use parking_lot::Mutex;
 pub(crate) use partition::{
     Acks, Append, BatchFormat, CommitWait, CopyError, Fetched, FirstBatch, FoundOffset,
-    InternalRecords, Maintenance, OffsetQuery, ProduceRefusal, Produced, ProducerMarker, ReadBound,
-    ReadOutcome, ReadRequest, RemoteState, RestoredBatches, SchemaOutcome, Schemas, SharedRead,
-    Skipper, Truncation, first_batch,
+    InternalRecords, Maintenance, Offer, OffsetQuery, ProduceRefusal, Produced, ProducerMarker,
+    ReadBound, ReadOutcome, ReadRequest, RemoteState, RestoredBatches, SchemaOutcome, Schemas,
+    SharedRead, Skipper, Truncation, first_batch,
 };
 pub use partition::{LeaderMetrics, MirrorPosition, Partition, ReplicaMetrics};
 pub(crate) use scrub::{Fetchings, RepairId, Scrubber};

@@ -5,6 +5,7 @@ mod brokers;
 pub mod clients;
 pub mod cluster_file;
 pub mod deleted;
+pub mod delivery;
 pub mod records;
 pub mod repartition;
 pub mod schemas;

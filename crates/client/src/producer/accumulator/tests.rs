@@ -64,6 +64,7 @@ fn accumulator(idempotent: bool, linger: Duration) -> Accumulator {
         isr: vec![0],
     };
     let topic = TopicMetadata {
+        delays: None,
         error: ErrorCode::NONE,
         id: Uuid::ZERO,
         is_internal: false,

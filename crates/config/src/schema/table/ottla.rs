@@ -132,6 +132,14 @@ rows! { TOPIC;
         "With `relaxed`, a leader checks only the checksum and header of a compressed batch, unless another setting needs its records. A faulty producer can then write batches that consumers cannot read.";
     String "ottla.partitioner" = "none", OneOf(&["none", "murmur2", "consistent", "fnv1a"]), Low ClusterWide hidden,
         "The hash with which producers must choose the partition of a key. The leader refuses a batch with a key in another partition. `ottla topics repartition` sets this, and adding partitions in place removes it.";
+    String "ottla.delivery.target" = "", Unchecked, Medium ClusterWide hidden,
+        "Makes this a waiting topic, whose records are copied to the named topic when they are due. Setting it needs Read on this topic, and Write on the target.";
+    Long "ottla.delivery.delay.ms" = "-1", AtLeast(-1), Medium ClusterWide hidden,
+        "The delay of a waiting topic's records that have no time of their own, counted from their timestamps. With -1, such records are refused. A change also applies to the records that wait, so the setting cannot be removed.";
+    Long "ottla.delivery.max.delay.ms" = "2678400000", AtLeast(0), Low ClusterWide hidden,
+        "A waiting topic refuses records that are due later than this.";
+    Boolean "ottla.delivery.paused" = "false", Unchecked, Low ClusterWide hidden,
+        "Holds back all records of a waiting topic. A restore sets this, since the original may still deliver them.";
     String "ottla.repartition" = "", Unchecked, Low ClusterWide hidden,
         "Written by `ottla topics repartition`: the topic's part in it. Retention and compaction wait while this is set.";
     Boolean "ottla.restore.in.progress" = "false", Unchecked, Low ClusterWide hidden,

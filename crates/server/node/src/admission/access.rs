@@ -8,7 +8,9 @@ use ottla_security::{
     Principal,
     acl::{AclOperation, Action, Client, Decision, ResourceType},
 };
-use ottla_types::{ErrorCode, TopicId, extensions::Right, repartition::is_work_topic};
+use ottla_types::{
+    ErrorCode, TopicId, delivery, extensions::Right, repartition::is_work_topic, text::Escaped,
+};
 
 use super::{
     Admission, Operation, Resource,
@@ -307,8 +309,32 @@ impl<'a> Access<'a> {
         outcome.map(|()| Admitted(asked))
     }
 
-    /// Checks the further right that the setting `key` of a topic needs, if it is an internal one.
-    pub(crate) fn topic_setting(self, topic: &str, key: &str) -> Result<(), Refusal> {
+    /// Checks the rights to let `topic` deliver to `target`. The brokers copy the records with their own rights.
+    pub(crate) fn delivery(self, topic: &str, target: &str) -> Result<(), Refusal> {
+        let target = target.trim();
+        if target.is_empty()
+            || self.allows(Operation::Read, Resource::Topic(topic))
+                && self.allows(Operation::Write, Resource::Topic(target))
+        {
+            return Ok(());
+        }
+        let [topic, target] = [topic, target].map(Escaped);
+        let message = format!(
+            "Delivering to {target} needs the rights Read on the topic {topic}, and Write on the topic {target}."
+        );
+        Err(Refusal::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, message))
+    }
+
+    /// Checks the further rights that the setting `key` of a topic needs, if it is an internal one or names a target.
+    pub(crate) fn topic_setting(
+        self,
+        topic: &str,
+        key: &str,
+        value: Option<&str>,
+    ) -> Result<(), Refusal> {
+        if key == delivery::TARGET {
+            return self.delivery(topic, value.unwrap_or_default());
+        }
         let Some(right) = Right::of_topic_setting(key) else {
             return Ok(());
         };

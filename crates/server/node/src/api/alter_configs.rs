@@ -23,6 +23,7 @@ use ottla_protocol::messages::{
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{
     ErrorCode,
+    delivery::{PAUSED, TARGET, is_paused},
     extensions::cluster_settings::{LOSS, ROLLBACK},
     loss::Loss,
     rollback::Rollback,
@@ -194,12 +195,20 @@ fn admit_settings<T>(
             _ => false,
         };
         if !is_repeated {
-            access.topic_setting(topic, key)?;
+            access.topic_setting(topic, key, value)?;
+        }
+        // A resume starts the delivery, as naming the target does.
+        if !is_repeated
+            && key == PAUSED
+            && !(operation == Some(ConfigOperation::Set) && is_paused(value))
+            && let Some(target) = image.configs().value(named.kind, topic, TARGET)
+        {
+            access.delivery(topic, target)?;
         }
         // A repeated `RESTORE_SOURCE` tells the controller that the suspended retention is only repeated too.
         if !is_repeated
             || key == RESTORE_SOURCE && stored.is_some()
-            || access.probing().topic_setting(topic, key).is_ok()
+            || access.probing().topic_setting(topic, key, value).is_ok()
         {
             entries.push(entry);
         }

@@ -8,6 +8,7 @@ use ottla_config::ConfigMap;
 use ottla_metadata::{
     Refusal,
     commands::{CreateTopics, TopicOutcome},
+    delivery::partitions_of,
 };
 use ottla_protocol::messages::{
     CreateTopicsRequest, CreateTopicsResponse,
@@ -15,7 +16,7 @@ use ottla_protocol::messages::{
     create_topics_response::{CreatableTopicConfigs, CreatableTopicResult},
 };
 use ottla_quorum::{MetadataCommand, MetadataReply};
-use ottla_types::{ErrorCode, Saturate};
+use ottla_types::{ErrorCode, Saturate, delivery::TARGET};
 
 use crate::{
     admission::{Access, Operation, Resource, TopicKey},
@@ -43,7 +44,11 @@ pub(crate) fn handle(call: &mut Call<'_>, request: CreateTopicsRequest<'_>) -> R
     let (mutations, admitted, throttled) =
         Mutations::charge(call, is_strict, admitted, |image, topic| {
             let partitions = match (topic.assignments.len(), topic.num_partitions) {
-                (0, -1) => call.node.config().topics.num_partitions,
+                (0, -1) => {
+                    let target = topic.configs.iter().find(|it| it.name == TARGET);
+                    partitions_of(image, target.and_then(|it| it.value.as_deref()))
+                        .unwrap_or_else(|| call.node.config().topics.num_partitions)
+                }
                 (0, partitions) => partitions,
                 (assigned, _) => assigned.saturate(),
             };
@@ -101,7 +106,7 @@ fn admit(access: Access<'_>, topic: &CreatableTopic<'_>) -> Result<(), Refusal> 
     let admitted = access.topic(TopicKey::Name(&topic.name));
     admitted.map_err(|code| Refusal::new(code, "Authorization failed."))?;
     let mut settings = topic.configs.iter();
-    settings.try_for_each(|it| access.topic_setting(&topic.name, &it.name))
+    settings.try_for_each(|it| access.topic_setting(&topic.name, &it.name, it.value.as_deref()))
 }
 
 fn result(call: &Call<'_>, outcome: TopicOutcome) -> CreatableTopicResult<'static> {

@@ -8,6 +8,7 @@ mod queue;
 
 use std::{collections::BTreeSet, sync::Arc, task::Poll, time::Duration};
 
+use ottla_protocol::broker::delivery_status;
 use ottla_protocol::messages::{
     ListOffsetsRequest, ListOffsetsResponse,
     list_offsets_request::ListOffsetsPartition,
@@ -73,6 +74,11 @@ pub(crate) fn handle(call: &mut Call<'_>, request: ListOffsetsRequest<'_>) -> Re
                                 .share_partitions()
                                 .waits(group, &question.partition)
                                 .to_tags();
+                            answer
+                        }
+                        _ if delivery_status::is_asked(&request.unknown_tags) => {
+                            let status = call.node.delivery_status(&question.partition);
+                            answer.unknown_tags = status.map(|it| it.to_tags()).unwrap_or_default();
                             answer
                         }
                         _ => backlog::add(call, &question.partition, asked, answer),

@@ -63,7 +63,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: MetadataRequest<'_>) -> Reply
             .collect(),
     };
     if request.unknown_tags.get(tags::PARTITIONER).is_some() {
-        add_partitioners(&image, &mut topics);
+        add_write_rules(&image, &mut topics);
     }
     let cluster_authorized_operations = if request.include_cluster_authorized_operations {
         call.access().cluster_operations()
@@ -81,13 +81,17 @@ pub(crate) fn handle(call: &mut Call<'_>, request: MetadataRequest<'_>) -> Reply
     call.respond(response)
 }
 
-/// Tells a producer the partitioners that the leaders enforce. It may lack the right to read the topics' settings.
-fn add_partitioners(image: &Image, topics: &mut [MetadataResponseTopic<'_>]) {
+/// Tells a producer the partitioners and the delays that the leaders enforce. It may lack the right to read the topics' settings.
+fn add_write_rules(image: &Image, topics: &mut [MetadataResponseTopic<'_>]) {
     for topic in topics.iter_mut().filter(|it| it.error_code.is_none()) {
         let name = topic.name.as_deref().unwrap_or_default();
         let setting = (image.configs()).value(ConfigKind::TOPIC, name, Partitioner::SETTING);
+        let delays = ottla_metadata::delivery::delays(image, name);
         if let Some(partitioner) = setting.and_then(Partitioner::named) {
             (topic.unknown_tags).push(tags::PARTITIONER, partitioner.name().as_bytes());
+        }
+        if let Some(delays) = delays {
+            (topic.unknown_tags).push(tags::DELIVERY, delays.to_string().as_bytes());
         }
     }
 }

@@ -46,11 +46,11 @@ use self::{
     waiting::{Answers, Held},
 };
 use crate::{
-    admission::{Access, Admitted, Caller, TopicKey},
+    admission::{Access, Admitted, Caller, Operation, Resource, TopicKey},
     clients::Transfer,
     node::Node,
     partitions::{
-        Acks, Append, Destination, Output, Partition, ProduceRefusal, SchemaOutcome, Schemas,
+        Acks, Append, Destination, Offer, Output, Partition, ProduceRefusal, SchemaOutcome, Schemas,
     },
     request::{Call, Early, Reply, RequestContext},
 };
@@ -355,21 +355,14 @@ impl<'a> ProduceRequests<'a> {
         system_topics::check_client(partition.topic(), origin.client_id, access).map_err(bare)?;
         effort::check().map_err(interrupted)?;
         let decompressor = self.decompressor.get(self.node.context().output_limit());
-        let partitions = || {
-            let image = self.node.image();
-            let topic = image.topics().by_id(partition.topic_id());
-            topic.map_or(0, |it| it.partitions.len())
+        let offer = Offer {
+            records: bytes_of(data),
+            produce_version: version,
+            is_delivery: origin.client_id == client_ids::DELIVERY
+                && access.allows(Operation::ClusterAction, Resource::Cluster),
         };
-        let check = || {
-            partition.check(
-                self.now,
-                version,
-                bytes_of(data),
-                findings.schemas,
-                partitions,
-                decompressor,
-            )
-        };
+        let context = self.node.context();
+        let check = || partition.check(self.now, offer, findings.schemas, context, decompressor);
         let (batch, schemas) = effort::metered(check).map_err(|refusal| match effort::check() {
             Ok(()) => refused_by(&partition, refusal),
             Err(reason) => interrupted(reason),
@@ -391,7 +384,7 @@ impl<'a> ProduceRequests<'a> {
                 findings.needs_catch_up = true;
                 return Err(bare(ErrorCode::REQUEST_TIMED_OUT));
             }
-            SchemaOutcome::Misplaced(refusal) => return Err(refused(*refusal, None)),
+            SchemaOutcome::Unfit(refusal) => return Err(refused(*refusal, None)),
             SchemaOutcome::Refused(refusal) => {
                 findings.schema_refusals.push((partition, refusal.code));
                 return Err(refused(*refusal, None));

@@ -42,8 +42,13 @@ fn find_denied_setting(call: &Call<'_>, topology: &Topology<'_>) -> Option<Strin
     parts
         .flat_map(|it| [&it.state_changelog_topics, &it.repartition_source_topics])
         .flatten()
-        .flat_map(|topic| topic.topic_configs.iter().map(|it| (&topic.name, &it.key)))
-        .find_map(|(topic, key)| call.access().topic_setting(topic, key).err()?.message)
+        .flat_map(|topic| topic.topic_configs.iter().map(|it| (&topic.name, it)))
+        .find_map(|(topic, it)| {
+            call.access()
+                .topic_setting(topic, &it.key, Some(&it.value))
+                .err()?
+                .message
+        })
 }
 
 pub(crate) fn heartbeat(call: &mut Call<'_>, request: StreamsGroupHeartbeatRequest<'_>) -> Reply {

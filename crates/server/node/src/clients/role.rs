@@ -8,8 +8,8 @@ pub(crate) enum Role {
     Application,
     /// Another broker, or a service with the rights of one.
     Service,
-    /// The schema registry with the rights of a broker. It reads only its own topic, which must not look unused.
-    Registry,
+    /// The schema registry or delayed delivery, with the rights of a broker. Their traffic is a use of their topics.
+    Writer,
     /// The console or the exporter. They have the rights of their visitor, who may lack those of a broker.
     Viewer {
         is_internal: bool,
@@ -25,8 +25,8 @@ impl Role {
             }
         } else if !names_service(client_id) || !is_broker() {
             Self::Application
-        } else if client_id == client_ids::REGISTRY {
-            Self::Registry
+        } else if matches!(client_id, client_ids::REGISTRY | client_ids::DELIVERY) {
+            Self::Writer
         } else {
             Self::Service
         }
@@ -35,7 +35,7 @@ impl Role {
     pub(super) const fn is_internal(self) -> bool {
         matches!(
             self,
-            Self::Service | Self::Registry | Self::Viewer { is_internal: true }
+            Self::Service | Self::Writer | Self::Viewer { is_internal: true }
         )
     }
 
@@ -43,7 +43,7 @@ impl Role {
     /// viewer's lookups are exempt.
     pub(super) const fn uses_topics(self, is_lookup: bool) -> bool {
         match self {
-            Self::Application | Self::Registry => true,
+            Self::Application | Self::Writer => true,
             Self::Service => false,
             Self::Viewer { .. } => !is_lookup,
         }
@@ -51,7 +51,7 @@ impl Role {
 }
 
 fn names_service(client_id: &str) -> bool {
-    use client_ids::{BACKUP, BALANCER, LINK_TARGET, REGISTRY};
+    use client_ids::{BACKUP, BALANCER, DELIVERY, LINK_TARGET, REGISTRY};
     let of_broker = client_id.strip_prefix("broker-");
     match of_broker.and_then(|it| it.split_once('-')) {
         Some((id, name)) if id.parse::<i32>().is_ok() => {
@@ -61,6 +61,9 @@ fn names_service(client_id: &str) -> bool {
                     "messenger" | "remote-log-manager" | "txn-marker-sender"
                 )
         }
-        _ => matches!(client_id, BACKUP | BALANCER | LINK_TARGET | REGISTRY),
+        _ => matches!(
+            client_id,
+            BACKUP | BALANCER | DELIVERY | LINK_TARGET | REGISTRY
+        ),
     }
 }

@@ -78,6 +78,7 @@ impl Node {
             // The program that sets these adds their sources.
             admission: _,
             config_check: _,
+            delivery_reporter: _,
             mirror_reporter: _,
             schema_validator: _,
             is_response_memory_low: _,

@@ -25,6 +25,7 @@ mod append_lock;
 mod arrivals;
 mod condition;
 mod deletion;
+mod delivery;
 mod directory_requests;
 mod directory_space;
 mod following;
@@ -50,6 +51,7 @@ mod sync_turn;
 mod synced_traffic;
 mod tail;
 mod tiered;
+mod time_check;
 mod unacknowledged;
 mod uncommitted_bytes;
 mod unstored_cut;
@@ -85,7 +87,7 @@ use ottla_types::{
 };
 use parking_lot::Mutex;
 pub(crate) use produce::{
-    Acks, Append, BatchFormat, InternalRecords, Produced, ProducerMarker, timestamp_type,
+    Acks, Append, BatchFormat, InternalRecords, Offer, Produced, ProducerMarker, timestamp_type,
 };
 pub(crate) use produce_refusal::{FirstBatch, ProduceRefusal, first_batch};
 pub(crate) use progress::CommitWait;

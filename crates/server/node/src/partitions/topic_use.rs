@@ -94,6 +94,7 @@ fn is_of_service(image: &Image, topic: &str) -> bool {
         || SystemTopic::of(topic, value(OWNER)).is_some()
         || value(STATE).is_some_and(|it| MirrorState::named(it).is_copy())
         || is_on(RESTORE_IN_PROGRESS)
+        || ottla_metadata::delivery::delays(image, topic).is_some()
         || is_on("errors.deadletterqueue.group.enable")
 }
 

@@ -67,8 +67,10 @@ impl Node {
         let name = client_id
             .strip_prefix("broker-")
             .and_then(|it| it.split_once('-'));
-        (matches!(client_id, client_ids::REGISTRY | client_ids::BACKUP)
-            || matches!(name, Some((_, "messenger" | "remote-log-manager"))))
+        (matches!(
+            client_id,
+            client_ids::REGISTRY | client_ids::BACKUP | client_ids::DELIVERY
+        ) || matches!(name, Some((_, "messenger" | "remote-log-manager"))))
             && *caller.facts.listener == *self.static_config().listeners.inter_broker
             && self
                 .access(caller, context.api.key, &context.api.rights)

@@ -7,7 +7,7 @@ use std::{
 
 pub(super) use ottla_types::held_retention::UNLIMITED;
 use ottla_types::{
-    TopicId, Uuid,
+    TopicId, Uuid, delivery,
     extensions::Right,
     held_retention::{self, UPLOAD_AT_ONCE},
     system_topics::{self, OwnSetting},
@@ -216,6 +216,10 @@ pub(super) fn final_settings(original: &Settings, defaults: &Map) -> Map {
                 Some(OwnSetting::Ownership | OwnSetting::Restore)
             )
     });
+    // The original may still deliver the same records.
+    if settings.contains_key(delivery::TARGET) {
+        settings.insert(delivery::PAUSED.to_owned(), "true".to_owned());
+    }
     settings
 }
 

@@ -42,7 +42,12 @@ fn is_copied(settings: &Settings, key: &str) -> bool {
 }
 
 fn is_portable(key: &str) -> bool {
-    OwnSetting::of(key).is_none_or(|it| matches!(it, OwnSetting::Portable | OwnSetting::Validation))
+    OwnSetting::of(key).is_none_or(|it| {
+        matches!(
+            it,
+            OwnSetting::Portable | OwnSetting::Validation | OwnSetting::Delivery
+        )
+    })
 }
 
 fn is_of_tiering(key: &str) -> bool {
@@ -85,7 +90,12 @@ pub(crate) fn new_copy(
     own: &Replacement,
 ) -> NewTopic {
     let mut first = wanted(settings, source);
-    first.retain(|key, _| RETENTION.contains(key) || key.ends_with("compaction.lag.ms"));
+    // A copy of a waiting topic without its target would deliver nothing after a switch.
+    first.retain(|key, _| {
+        RETENTION.contains(key)
+            || key.ends_with("compaction.lag.ms")
+            || OwnSetting::of(key) == Some(OwnSetting::Delivery)
+    });
     first.extend(own.settings.iter().map(|(key, value)| (&**key, &**value)));
     let topic = NewTopic::new(name)
         .partitions(copy_of.partitions)

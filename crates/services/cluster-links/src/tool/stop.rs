@@ -82,6 +82,7 @@ impl Tool<'_> {
         planned.for_each(|it| self.show_risks(it, report));
         self.show_readers(report);
         self.show_expiring(&Vec::from_iter(&topics)).await;
+        self.show_repeats(&names).await;
         consent?;
         self.show_accepted(&doubts);
         self.proceeds(options);
@@ -129,6 +130,7 @@ impl Tool<'_> {
             .filter(|it| ready.contains(&&*it.name))
             .for_each(|it| self.show_risks(it, report));
         self.show_readers(report);
+        self.show_repeats(&ready).await;
         self.finish(&ready).await?;
         report.executed = true;
         self.await_visible(&[]).await?;

@@ -6,7 +6,10 @@ use std::{
 };
 
 use ottla_client::{Admin, AlterConfig, ClientError, ConfigEntry, ConfigResource, ErrorCode};
-use ottla_types::system_topics::{OwnSetting, RESTORE_SOURCE};
+use ottla_types::{
+    delivery::Delays,
+    system_topics::{OwnSetting, RESTORE_SOURCE},
+};
 
 use super::{
     Shared,
@@ -188,7 +191,17 @@ pub(super) async fn describe(
     topics: &[&str],
 ) -> Vec<Result<Vec<ConfigEntry>, ClientError>> {
     let resources: Vec<_> = topics.iter().copied().map(ConfigResource::topic).collect();
-    admin.describe_each_config(&resources, false).await
+    let mut described = admin.describe_each_config(&resources, false).await;
+    for entries in described.iter_mut().flatten() {
+        let value = |key: &str| entries.iter().find(|it| it.name == key)?.value.as_deref();
+        // A waiting topic has no retention, since its brokers trim it. Its copy must not grow for ever.
+        if let Some(delays) = Delays::of(value)
+            && let Some(retention) = entries.iter_mut().find(|it| it.name == "retention.ms")
+        {
+            retention.value = Some(delays.copy_retention_ms().to_string());
+        }
+    }
+    described
 }
 
 /// The settings of a source topic that apply to its remote topic.

@@ -2,10 +2,13 @@
 
 use std::sync::Arc;
 
-use ottla_client::{Awaited, ClientError, ErrorCode, partition_for_key};
+use ottla_client::{
+    Awaited, ClientError, Delivery, ErrorCode, Header, ProduceRecord, partition_for_key,
+};
 use ottla_operations::schemas::{self, Part};
 use ottla_types::{
     Saturate,
+    delivery::Timing,
     repartition::{MISPLACED, SEALED},
 };
 use serde::Deserialize;
@@ -28,6 +31,9 @@ const STICKY_MS: i64 = 8;
 struct Parameters {
     #[serde(default)]
     notation: Notation,
+    deliver_in: Option<String>,
+    deliver_at: Option<String>,
+    deliver_id: Option<String>,
 }
 
 /// A topic that a request writes to, with the request's login and notation.
@@ -36,22 +42,84 @@ pub(super) struct Outlet {
     pub(super) caller: Arc<Caller>,
     pub(super) topic: String,
     notation: Notation,
+    timing: Timing,
 }
 
 impl Outlet {
     /// The outlet of a request of version 2 or 3.
     pub(super) fn of(call: &Call<'_>, topic: &str) -> Result<Self> {
-        Self::new(call, topic, call.query::<Parameters>()?.notation)
+        let given = call.query::<Parameters>()?;
+        let timing =
+            [&given.deliver_in, &given.deliver_at, &given.deliver_id].map(Option::as_deref);
+        Self::new(call, topic, given.notation, timing)
     }
 
-    pub(super) fn new(call: &Call<'_>, topic: &str, notation: Notation) -> Result<Self> {
+    /// `timing` has the parameters `deliver_in`, `deliver_at` and `deliver_id`.
+    pub(super) fn new(
+        call: &Call<'_>,
+        topic: &str,
+        notation: Notation,
+        timing: [Option<&str>; 3],
+    ) -> Result<Self> {
         check_name(topic)?;
+        let [delay, moment, id] = timing;
+        // A query turns the plus sign of an offset into a space.
+        let moment = moment.map(|it| match it.rsplit_once(' ') {
+            Some((time, offset)) if time.contains(':') && offset.len() == "01:00".len() => {
+                format!("{time}+{offset}")
+            }
+            _ => it.to_owned(),
+        });
+        let timing =
+            Timing::parse(delay, moment.as_deref(), id).map_err(|it| refusal!(INVALID, "{it}"))?;
         Ok(Self {
             shared: Arc::clone(call.shared),
             caller: Arc::clone(&call.caller),
             topic: topic.to_owned(),
             notation,
+            timing,
         })
+    }
+
+    /// The recent state of the topic; `None` if it does not exist. The state is current if the cached one lacks `partition`.
+    /// Fails if the request has a time of delivery, and the topic is no waiting one.
+    pub(super) async fn find(&self, partition: Option<i32>) -> Result<Option<Arc<Topic>>> {
+        let topic = self
+            .caller
+            .topics
+            .for_producer(&self.topic, partition)
+            .await?;
+        let delays = topic.as_ref().and_then(|it| it.metadata.delays.as_ref());
+        (self.timing.check_topic(&self.topic, delays)).map_err(|it| refusal!(INVALID, "{it}"))?;
+        Ok(topic)
+    }
+
+    /// The topic after which the subjects of the records' schemas are named.
+    pub(super) async fn schema_topic(&self) -> Result<String> {
+        let topic = self.find(None).await?;
+        let name = topic
+            .as_ref()
+            .map(|it| it.metadata.schema_topic(&self.topic));
+        Ok(name.unwrap_or(&self.topic).to_owned())
+    }
+
+    /// Gives `record` to the producer, with the request's time of delivery.
+    pub(super) async fn send(&self, topic: &Topic, record: ProduceRecord<'_>) -> Result<Delivery> {
+        let timing = self.timing.headers(super::now_ms());
+        let own = timing.iter().map(|(name, value)| Header {
+            key: name.as_bytes(),
+            value: Some(value.as_bytes()),
+        });
+        let headers = Vec::from_iter(record.headers.iter().copied().chain(own));
+        let record = ProduceRecord {
+            headers: &headers,
+            ..record
+        };
+        // The leader would refuse the whole batch, which also has the records of other requests.
+        (topic.metadata.check_time(&record, super::now_ms()))
+            .map_err(|it| refusal!(INVALID, "{it}"))?;
+        let sent = self.caller.producer.send(&record).await;
+        sent.map_err(|error| self.refusal(error))
     }
 
     /// An empty claim on the memory for requests.

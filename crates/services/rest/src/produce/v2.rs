@@ -119,7 +119,7 @@ pub(crate) async fn produce(
         partition.into_iter().chain(of_records.map(|it| it.0))
     };
     let before = claim.amount();
-    let topic = match call.caller.topics.for_producer(name, named().max()).await? {
+    let topic = match outlet.find(named().max()).await? {
         Some(topic) => topic,
         None => Box::pin(job.create_topic(&mut claim)).await?,
     };
@@ -168,7 +168,7 @@ impl<'a> Job<'_, 'a> {
         for ((part, source), schema) in self.sources.into_iter().zip(&mut schemas) {
             if let Some(source) = source {
                 let selector = Selector {
-                    topic: &outlet.topic,
+                    topic: &outlet.schema_topic().await?,
                     part,
                     source,
                     subject: None,
@@ -374,13 +374,12 @@ async fn send(outlet: &Outlet, topic: &Topic, records: Vec<Encoded<'_>>) -> Vec<
             value: record.value.as_deref(),
             headers: &[],
         };
-        let sent = outlet.caller.producer.send(&record).await;
-        let sent = sent.map_err(|error| Arc::new(outlet.refusal(error)));
+        let sent = outlet.send(topic, record).await.map_err(Arc::new);
         // Each further record would wait as long for the same error.
         stop = sent
             .as_ref()
             .err()
-            .filter(|it| it.code != code::TOO_LARGE)
+            .filter(|it| ![code::TOO_LARGE, code::INVALID].contains(&it.code))
             .cloned();
         deliveries.push(sent);
     }

@@ -199,7 +199,7 @@ pub(super) async fn open_topic(
         topic: name,
         ..
     } = outlet;
-    if caller.topics.for_producer(name, None).await?.is_some() {
+    if outlet.find(None).await?.is_some() {
         return Ok(());
     }
     let planned = Box::pin(Destination::missing(caller, name)).await?;
@@ -260,7 +260,7 @@ impl<'a> Record<'a> {
             ..
         } = outlet;
         let partition = self.partition_id.map(|it| it.0);
-        let topic = match caller.topics.for_producer(name, partition).await? {
+        let topic = match outlet.find(partition).await? {
             Some(topic) => topic,
             None => Box::pin(self.create_topic(outlet, claim)).await?,
         };
@@ -284,9 +284,8 @@ impl<'a> Record<'a> {
             value: encoded.value.as_deref(),
             headers: &encoded.headers(),
         };
-        let delivery = caller.producer.send(&record).await;
         Ok(Sent {
-            delivery: delivery.map_err(|error| outlet.refusal(error))?,
+            delivery: outlet.send(&topic, record).await?,
             timestamp,
             parts: encoded.parts,
         })
@@ -363,7 +362,8 @@ impl<'a> Field<'a> {
         let Some(field) = field else {
             return Ok((None, None));
         };
-        let schema = match field.selector(part, &outlet.topic)? {
+        let topic = outlet.schema_topic().await?;
+        let schema = match field.selector(part, &topic)? {
             Some(selector) => Some(outlet.caller.schemas.select(selector, new, claim).await?),
             None => None,
         };

@@ -47,6 +47,9 @@ struct Parameters {
     /// The names of the request's headers that the record gets, separated by commas.
     keep_headers: Option<String>,
     notation: Option<Notation>,
+    deliver_in: Option<String>,
+    deliver_at: Option<String>,
+    deliver_id: Option<String>,
 }
 
 /// A key as the request has it.
@@ -63,14 +66,19 @@ pub(crate) async fn receive(call: &Call<'_>, name: &str, mut upload: Upload) -> 
         .notation
         .take()
         .unwrap_or_else(|| Notation(schemas::Notation::readable()));
-    let outlet = Outlet::new(call, name, notation)?;
+    let timing = [
+        &parameters.deliver_in,
+        &parameters.deliver_at,
+        &parameters.deliver_id,
+    ];
+    let outlet = Outlet::new(call, name, notation, timing.map(Option::as_deref))?;
     let headers = parameters.kept_headers(&call.head.headers)?;
     let mut claim = outlet.claim();
     let body = upload
         .bytes(call.shared.settings.max_body_bytes, &mut claim)
         .await?;
     let key = parameters.key(&call.head.headers, &body)?;
-    let topic = caller.topics.for_producer(name, None).await?;
+    let topic = outlet.find(None).await?;
     let key = match key {
         Some(key) => Some(key.encode(&outlet, &mut claim).await?),
         None => None,
@@ -94,11 +102,12 @@ pub(crate) async fn receive(call: &Call<'_>, name: &str, mut upload: Upload) -> 
         }
     };
     record.partition = Some(choose_partition(&topic, None, record.key, now)?);
-    let written = async { caller.producer.send(&record).await?.wait().await }.await;
+    let write = async {
+        let written = outlet.send(&topic, record).await?.wait().await;
+        written.map_err(|error| outlet.refusal(error))
+    };
     let metrics = &call.shared.metrics;
-    let written = written
-        .inspect_err(|_| metrics.failed.add(1))
-        .map_err(|error| outlet.refusal(error))?;
+    let written = write.await.inspect_err(|_| metrics.failed.add(1))?;
     metrics.written.add(1);
     Ok(response::json(
         &json!({"topic": name, "partition": written.partition, "offset": written.offset}),
@@ -114,7 +123,7 @@ async fn encode_value<'a>(
     let Some(schema) = outlet
         .caller
         .schemas
-        .latest(&outlet.topic, Part::Value, claim)
+        .latest(&outlet.schema_topic().await?, Part::Value, claim)
         .await?
     else {
         return Ok(body.into());
@@ -199,7 +208,7 @@ impl<'a> Key<'a> {
         let Some(schema) = outlet
             .caller
             .schemas
-            .latest(&outlet.topic, Part::Key, claim)
+            .latest(&outlet.schema_topic().await?, Part::Key, claim)
             .await?
         else {
             return match self {

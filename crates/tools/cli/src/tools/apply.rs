@@ -6,6 +6,7 @@
 mod change;
 mod checks;
 mod clients;
+mod delivery;
 mod fit;
 mod lockout;
 mod losses;

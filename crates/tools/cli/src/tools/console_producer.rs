@@ -111,6 +111,10 @@ fn die(io: &Io, exception: &Exception) -> i32 {
 }
 
 fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: Io) -> i32 {
+    if settings.cancels {
+        // This line gets the key and the id, and loses its value.
+        (io.input, io.interactive) = (Box::new(&b"\n"[..]), false);
+    }
     let input = std::mem::replace(&mut io.input, Box::new(std::io::empty()));
     let prompt = io.interactive.then(|| io.out.clone());
     let result = runtime::block_on(async {
@@ -119,7 +123,8 @@ fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: 
         let prepare = async {
             // The checks come first, since loading the encoders may register a schema for the topic.
             let lacks_topic = preflight::check(settings, &retention, &io.err).await?;
-            Ok::<_, Exception>((lacks_topic, encoding.load(&settings.topic).await?))
+            let subject = preflight::check_delivery(settings, encoding.has_schema()).await?;
+            Ok::<_, Exception>((lacks_topic, encoding.load(&subject).await?))
         };
         let (lacks_topic, encoders) = tokio::select! {
             prepared = Box::pin(prepare) => prepared?,

@@ -2,6 +2,7 @@
 
 mod commands;
 mod deleted;
+mod delivery;
 mod describe;
 mod options;
 mod repartition;

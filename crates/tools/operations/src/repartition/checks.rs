@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use ottla_client::{
-    ClientError, ConfigResource, ErrorCode,
+    AlterConfig, ClientError, ConfigResource, ErrorCode,
     admin::{acls::AclOperation, partitions::LogDir},
     relay::{Context as _, Failure},
 };
 use ottla_types::{
     Saturate, cluster_mirror,
     extensions::{client_ids, names::EVENT_STREAM},
-    repartition::{COPY, WORK_TOPICS, is_work_topic},
+    repartition::{COPY, Role, STATE, WORK_TOPICS, is_work_topic},
     system_topics::{OWNER, RESTORE_IN_PROGRESS, SystemTopic},
     text::{Quoted, abridged, joined},
 };
@@ -55,11 +55,26 @@ impl Tool<'_> {
         })
     }
 
+    /// Lets the controller refuse a waiting topic or a target. Only it knows all waiting topics.
+    async fn check_unpaired(&self, name: &str, settings: &Settings) -> Result<()> {
+        if settings.role().is_some() {
+            return Ok(());
+        }
+        let hold = vec![AlterConfig::set(STATE, Role::Copying.to_string())];
+        let change = BTreeMap::from([(ConfigResource::topic(name), hold)]);
+        let results = self.admin.submit_configs(&change, true).await.into_values();
+        // Later checks have better words for other errors, such as those of Apache Kafka.
+        let mut errors = results.filter_map(std::result::Result::err);
+        let refusal = errors.find(|it| it.code() == Some(ErrorCode::POLICY_VIOLATION));
+        refusal.map_or(Ok(()), |it| Err(Failure::of(it)))
+    }
+
     /// Checks that `topic` can get `count` partitions.
     pub(super) async fn check(&self, topic: Topic, count: u32) -> Result<Facts> {
         let settings = self.settings(&topic.name).await?;
         check_kind(&topic.name, &settings)?;
         self.check_rights().await?;
+        self.check_unpaired(&topic.name, &settings).await?;
         let clients = self.clients().await?;
         let kept_ms = self.check_deletion().await?;
         require(!self.is_closed(&topic).await?, || {

@@ -107,12 +107,14 @@ fn topics(call: &Call<'_>, request: &DescribeLogDirsRequest<'_>) -> UseReport {
             found.map(|it| (it.id, it)).collect()
         }
     };
+    let targets = ottla_metadata::delivery::targets(&image);
     let topics = asked.into_values().filter_map(|topic| {
-        let known = call
+        let mut known = call
             .node
             .partitions()
             .uses()
             .use_of(call.now.wall, &image, topic)?;
+        known.is_of_service |= targets.contains_key(&topic.name);
         let is_allowed = access.allows(Operation::Describe, Resource::Topic(&topic.name));
         is_allowed.then_some(known)
     });

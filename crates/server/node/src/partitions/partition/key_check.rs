@@ -45,30 +45,26 @@ impl KeyCheck {
         partition: &Partition,
         batch: &ValidatedBatch<'_>,
     ) -> Option<SchemaOutcome> {
-        let log = partition.log();
-        let refusal = if self.count == 0 {
+        if self.count == 0 {
             // The metadata with this topic is about to be published.
-            ProduceRefusal::bare(ErrorCode::NOT_LEADER_OR_FOLLOWER)
-        } else {
-            let (index, home) = self.misplaced?;
-            // An error would tell the producer that stored records are lost.
-            if log.earlier_append(batch.header()).is_some() {
-                return Some(SchemaOutcome::Repeated);
-            }
-            let message = format!(
-                "{MISPLACED} {home} of {}, not in {}. The topic has {}={}, so this producer has an \
-                 outdated number of partitions, or another partitioner. Restart or reconfigure it.",
-                self.count,
-                partition.name(),
-                Partitioner::SETTING,
-                self.partitioner.name()
-            );
-            ProduceRefusal {
-                message: Some(message.clone()),
-                record_errors: vec![(index.saturate(), Some(message))],
-                ..ProduceRefusal::by_log(ErrorCode::INVALID_RECORD, log.log_start_offset())
-            }
-        };
-        Some(SchemaOutcome::Misplaced(Box::new(refusal)))
+            let refusal = ProduceRefusal::bare(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+            return Some(SchemaOutcome::Unfit(Box::new(refusal)));
+        }
+        let (index, home) = self.misplaced?;
+        let message = format!(
+            "{MISPLACED} {home} of {}, not in {}. The topic has {}={}, so this producer has an \
+             outdated number of partitions, or another partitioner. Restart or reconfigure it.",
+            self.count,
+            partition.name(),
+            Partitioner::SETTING,
+            self.partitioner.name()
+        );
+        Some(SchemaOutcome::unfit(
+            partition,
+            batch,
+            ErrorCode::INVALID_RECORD,
+            index,
+            message,
+        ))
     }
 }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use ottla_config::{CompressionPolicy, TopicConfig, Writer};
+use ottla_config::{CompressionPolicy, SchemaValidation, TopicConfig, Writer};
 use ottla_records::{
     BatchBuilder, Compression, Decompressor, RecordDraft, RecordView, TimestampType,
     control::EndTxnMarker,
@@ -25,8 +25,12 @@ use super::{
     produce_refusal::ProduceRefusal,
     progress::AppendTerms,
     schema_check::{SchemaCheck, SchemaOutcome, Schemas},
+    time_check::TimeCheck,
 };
-use crate::partitions::{output::Output, pauses::Pause};
+use crate::{
+    context::NodeContext,
+    partitions::{output::Output, pauses::Pause},
+};
 
 /// The writer of an append, and the leader epoch that the append requires, if any.
 pub(crate) type Origin = (Writer, Option<LeaderEpoch>);
@@ -55,6 +59,15 @@ impl Acks {
             _ => None,
         }
     }
+}
+
+/// The records that a Produce request has for one partition.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Offer<'a> {
+    pub(crate) records: &'a [u8],
+    pub(crate) produce_version: i16,
+    /// Whether a broker delivers them from a waiting topic, or stores its position there.
+    pub(crate) is_delivery: bool,
 }
 
 /// A validated batch to append.
@@ -160,37 +173,55 @@ pub(crate) struct InternalRecords {
 
 impl Partition {
     /// Validates the records that a producer has sent. Checks that depend on earlier batches, such as that of
-    /// the sequence number, follow in the append. `partitions` gives the topic's number of partitions.
+    /// the sequence number, follow in the append.
     pub(crate) fn check<'a>(
         &self,
         now: Now,
-        produce_version: i16,
-        records: &'a [u8],
+        offer: Offer<'a>,
         schemas: Schemas<'_>,
-        partitions: impl FnOnce() -> usize,
+        context: &NodeContext,
         decompressor: &mut Decompressor,
     ) -> Result<(ValidatedBatch<'a>, SchemaOutcome), ProduceRefusal> {
         self.admit(Writer::Producer)?;
-        let (rules, limit, validation, partitioner, is_relaxed) = {
+        let records = offer.records;
+        let (rules, limit, mut validation, mut partitioner, is_relaxed, is_waiting) = {
             let config = self.config.load();
             (
-                rules(&config, produce_version),
+                rules(&config, offer.produce_version),
                 config.max_decompressed_message_bytes.saturate(),
                 config.schema_validation,
                 config.partitioner,
                 config.relaxes_validation,
+                config.delays.is_some(),
             )
         };
-        let checked = if validation.is_on() || partitioner.is_some() {
+        let (mut times, mut target) = (None, None);
+        if offer.is_delivery {
+            // The schemas were checked when the records were written to their waiting topic.
+            validation = SchemaValidation::default();
+        } else if is_waiting && let Some(check) = TimeCheck::new(self, context, now)? {
+            let (name, of_schemas, of_keys) = check.target();
+            (validation, partitioner) = (of_schemas, of_keys.or(partitioner));
+            (times, target) = (Some(check), Some(name));
+        }
+        let checked = if validation.is_on() || partitioner.is_some() || times.is_some() {
+            let partitions = || {
+                let image = context.image();
+                let topic = image.topics().by_id(self.topic_id());
+                topic.map_or(0, |it| it.partitions.len())
+            };
             let mut keys = partitioner.map(|it| KeyCheck::new(it, self.index(), partitions()));
+            let topic = target.as_deref().unwrap_or_else(|| self.topic());
             let mut check =
-                (validation.is_on()).then(|| SchemaCheck::new(schemas, self.topic(), validation));
+                (validation.is_on()).then(|| SchemaCheck::new(schemas, topic, validation));
             let visit = |index, record: &RecordView<'_>| {
                 keys.iter_mut().for_each(|it| it.visit(index, record));
+                times.iter_mut().for_each(|it| it.visit(index, record));
                 check.iter_mut().for_each(|it| it.visit(index, record));
             };
             validate_and_visit(records, &rules, limit, now.wall, decompressor, visit).map(|batch| {
                 let outcome = keys.and_then(|it| it.objection(self, &batch));
+                let outcome = outcome.or_else(|| times?.objection(self, &batch));
                 let outcome = outcome.or_else(|| Some(check?.finish(self, &batch)));
                 (batch, outcome.unwrap_or(SchemaOutcome::Passed))
             })

@@ -41,8 +41,29 @@ pub(crate) enum SchemaOutcome {
     NeedsCatchUp,
     /// The batch has invalid records, or cannot be checked.
     Refused(Box<ProduceRefusal>),
-    /// The batch has a key of another partition, so its schemas do not matter.
-    Misplaced(Box<ProduceRefusal>),
+    /// The batch has a key of another partition, or a record that a waiting topic refuses. Its schemas do not matter.
+    Unfit(Box<ProduceRefusal>),
+}
+
+impl SchemaOutcome {
+    /// The outcome for a batch whose record at `index` is refused, unless it repeats a stored batch (S3).
+    pub(super) fn unfit(
+        partition: &Partition,
+        batch: &ValidatedBatch<'_>,
+        code: ErrorCode,
+        index: u32,
+        message: String,
+    ) -> Self {
+        let log = partition.log();
+        if log.earlier_append(batch.header()).is_some() {
+            return Self::Repeated;
+        }
+        Self::Unfit(Box::new(ProduceRefusal {
+            message: Some(message.clone()),
+            record_errors: vec![(index.saturate(), Some(message))],
+            ..ProduceRefusal::by_log(code, log.log_start_offset())
+        }))
+    }
 }
 
 /// The faults in the records of one batch.

@@ -1,8 +1,12 @@
 //! The result of a stop: where each copy ends, which records may be lost, and who must rewind.
 
+use ottla_types::delivery::{REPEAT, TARGET};
 use serde::Serialize;
 
-use crate::{PartitionStatus, Tool, TopicStatus, listed};
+use crate::{
+    PartitionStatus, Tool, TopicStatus, guarantees, listed,
+    tool::{glance, history::settings_of},
+};
 
 /// The forks of the selected topics.
 #[derive(Debug, Default, Serialize)]
@@ -91,6 +95,27 @@ impl Tool<'_> {
                 deleted_at_source: records.lost(run, index),
                 rewind_to: end,
             });
+        }
+    }
+
+    /// Names the waiting topics among `topics`, which begin to deliver when they are opened.
+    pub(super) async fn show_repeats(&self, topics: &[&str]) {
+        let settings = match glance(Box::pin(settings_of(&self.target, topics))).await {
+            Ok(settings) => settings,
+            Err(failure) => {
+                return self.say(format_args!(
+                    "It is not known whether a topic has delayed records. {failure}"
+                ));
+            }
+        };
+        for (name, settings) in topics.iter().zip(&settings) {
+            if let Some(target) = guarantees::value(settings, TARGET).filter(|it| !it.is_empty()) {
+                self.say(format_args!(
+                    "{name} delivers to {target} once it is open. The source may have delivered the overdue records already, so \
+                     each gets the header {REPEAT}, and 'ottla topics describe {name}' counts them. If the source still runs, it \
+                     delivers all later records too."
+                ));
+            }
         }
     }
 

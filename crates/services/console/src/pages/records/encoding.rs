@@ -60,7 +60,7 @@ impl Input {
     pub(super) async fn blank(context: &Context, part: Part) -> Result<Self> {
         let mut input = Self::default();
         if let Some(codec) = context.visit.codec() {
-            let subject = part.subject(context.topic.name());
+            let subject = part.subject(context.topic.metadata().schema_topic(context.topic.name()));
             if optional(codec.client().versions(&subject, false).await)?.is_some() {
                 input.encoding = "schema".to_owned();
             }

@@ -123,6 +123,7 @@ mod tests {
                 isr: Vec::new(),
             };
             let topic = TopicMetadata {
+                delays: None,
                 error: ErrorCode::NONE,
                 id: Uuid::ZERO,
                 is_internal: false,

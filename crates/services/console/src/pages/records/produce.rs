@@ -2,7 +2,12 @@
 
 use askama::Template;
 use axum::response::Response;
-use ottla_operations::{records::Content, schemas::Part};
+use ottla_client::{Header, ProduceRecord};
+use ottla_operations::{
+    records::{Content, Topic},
+    schemas::Part,
+};
+use ottla_types::delivery::{Delays, ID, Mistake, Timing};
 
 use super::{
     commands,
@@ -24,6 +29,8 @@ use crate::{
 /// The most text that a copy may put into the form. Percent-encoded, it still fits in a request.
 const MAX_EDITED_BYTES: usize = 1 << 20;
 
+const TIMING_FIELDS: [&str; 3] = ["deliver_in", "deliver_at", "deliver_id"];
+
 /// The fields of the form.
 #[derive(Default)]
 struct Draft {
@@ -32,6 +39,8 @@ struct Draft {
     key: Input,
     value: Input,
     headers: String,
+    /// The fields `deliver_in`, `deliver_at` and `deliver_id`.
+    timing: [String; 3],
     warning: Option<String>,
 }
 
@@ -42,6 +51,10 @@ struct Page<'a> {
     header: TopicHeader,
     base: &'a str,
     draft: Draft,
+    /// The delays of a waiting topic.
+    delays: Option<&'a Delays>,
+    /// The topic after which the default subjects are named.
+    schema_topic: String,
 }
 
 /// With `partition` and `offset` in the URL, the form starts as a copy of that record.
@@ -79,6 +92,15 @@ fn show(context: &Context, draft: Draft) -> Result<Response> {
         frame: context.frame("Produce"),
         header: context.header(),
         base: &context.base,
+        delays: context.topic.metadata().delays.as_ref(),
+        schema_topic: match draft.topic == context.topic.name() {
+            true => context
+                .topic
+                .metadata()
+                .schema_topic(&draft.topic)
+                .to_owned(),
+            false => draft.topic.clone(),
+        },
         draft,
     })
 }
@@ -89,7 +111,9 @@ pub(super) async fn submit(context: Context, form: Fields) -> Result<Response> {
     let topic = context::open(visit, name)
         .await
         .map_err(|it| it.at("topic"))?;
-    let content = Draft::posted(&form).content(visit, name).await?;
+    let schema_topic = topic.metadata().schema_topic(name);
+    let mut content = Draft::posted(&form).content(visit, schema_topic).await?;
+    add_timing(&form, &topic, &mut content)?;
     let chosen: Option<i32> = form.number("partition", 0)?;
     let count = topic.partition_count();
     if chosen.is_some_and(|it| !usize::try_from(it).is_ok_and(|it| it < count)) {
@@ -106,12 +130,62 @@ pub(super) async fn submit(context: Context, form: Fields) -> Result<Response> {
         let partition =
             chosen.unwrap_or_else(|| write::choose_partition(&topic, content.key.as_deref()));
         let offset = write::append(&topic, partition, &[&content]).await?;
+        let effect = match &topic.metadata().delays {
+            Some(_)
+                if content.value.is_none()
+                    && content.headers.iter().any(|it| it.0 == ID.as_bytes()) =>
+            {
+                " It cancels the record with this key and id, if one waits.".to_owned()
+            }
+            Some(delays) => format!(" It goes to {} when it is due.", delays.target),
+            None => String::new(),
+        };
         Ok(Done::new(
-            format!("Wrote the record to {name}, partition {partition}, offset {offset}."),
+            format!("Wrote the record to {name}, partition {partition}, offset {offset}.{effect}"),
             format!("{}/{partition}/{offset}", context::tab(name)),
         ))
     };
     change.apply(visit, action).await
+}
+
+/// Adds the form's time and id of delivery to `content`, and checks it as the leader of a waiting topic would.
+fn add_timing(form: &Fields, topic: &Topic, content: &mut Content) -> Result<()> {
+    let [delay, moment, id] = TIMING_FIELDS.map(|name| form.get(name));
+    let refuse = |mistake: Mistake| {
+        let field = match mistake {
+            Mistake::NoKey => "key",
+            Mistake::Header(_) | Mistake::Id => "headers",
+            Mistake::Delay(_) => "deliver_in",
+            _ if moment.is_some() => "deliver_at",
+            _ => "deliver_in",
+        };
+        match mistake {
+            Mistake::NoTime => Error::invalid("Enter a delay or a time."),
+            _ => Error::invalid(mistake.to_string()),
+        }
+        .at(field)
+    };
+    let (timing, now_ms) = (
+        Timing::parse(delay, moment, id).map_err(refuse)?,
+        format::now_ms(),
+    );
+    (timing.check_topic(topic.name(), topic.metadata().delays.as_ref()))
+        .map_err(|it| Error::invalid(it.to_string()).at("topic"))?;
+    let own = timing.headers(now_ms).into_iter();
+    content
+        .headers
+        .extend(own.map(|(name, value)| (name.into(), Some(value.into()))));
+    let headers = content.headers.iter().map(|(key, value)| Header {
+        key,
+        value: value.as_deref(),
+    });
+    let record = ProduceRecord {
+        key: content.key.as_deref(),
+        value: content.value.as_deref(),
+        headers: &Vec::from_iter(headers),
+        ..ProduceRecord::default()
+    };
+    topic.metadata().check_time(&record, now_ms).map_err(refuse)
 }
 
 impl Draft {
@@ -123,6 +197,7 @@ impl Draft {
             key: Input::posted(form, Part::Key),
             value: Input::posted(form, Part::Value),
             headers: text("headers"),
+            timing: TIMING_FIELDS.map(text),
             warning: None,
         }
     }

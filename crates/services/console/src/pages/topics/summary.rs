@@ -1,12 +1,16 @@
 //! The figures above a topic's tabs, which `topic-summary.js` loads.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use axum::{
     http::header,
     response::{IntoResponse, Response},
 };
-use ottla_operations::topic_use::{TopicUse, Uses, is_unavailable};
+use ottla_client::Admin;
+use ottla_operations::{
+    delivery::{self, Summary},
+    topic_use::{TopicUse, Uses, is_unavailable},
+};
 use serde_json::json;
 use tokio::time::timeout;
 
@@ -21,8 +25,20 @@ use crate::{
     visit::Visit,
 };
 
-/// The wait for the last use of the topic. A broker that has just failed must not hold up the other figures.
-const USE_WAIT: Duration = Duration::from_secs(2);
+/// The wait for the last use of the topic, and for its waiting records. A broker that has just failed must not hold up the other figures.
+const PATIENCE: Duration = Duration::from_secs(2);
+
+/// The target and the waiting records of a waiting topic. The other figures report a cluster that does not answer.
+async fn delivery(admin: &Admin, name: &str) -> Option<(Arc<str>, Summary)> {
+    let metadata = timeout(PATIENCE, admin.describe_partitions(&[name.into()]))
+        .await
+        .ok()?
+        .ok()?;
+    let topic = metadata.topics.get(name)?;
+    let target = Arc::clone(&topic.delays.as_ref()?.target);
+    let mut summaries = delivery::load(admin, &[(name, topic.partitions.len())], PATIENCE).await;
+    Some((target, summaries.remove(name)?))
+}
 
 pub(super) async fn figures(visit: Visit, Name(name): Name) -> Result<Response> {
     let snapshot = visit.snapshot().await?;
@@ -32,8 +48,9 @@ pub(super) async fn figures(visit: Visit, Name(name): Name) -> Result<Response> 
     })?;
     let topics = [(&*name, topic)];
     let names = [&*name];
-    let (uses, contents, tiers) = tokio::join!(
-        timeout(USE_WAIT, Uses::load(visit.admin(), &names)),
+    let (delivery, uses, contents, tiers) = tokio::join!(
+        delivery(visit.admin(), &name),
+        timeout(PATIENCE, Uses::load(visit.admin(), &names)),
         Contents::load(visit.admin(), &topics),
         Tiers::load(visit.admin(), &topics)
     );
@@ -65,6 +82,7 @@ pub(super) async fn figures(visit: Visit, Name(name): Name) -> Result<Response> 
     let problems = restore
         .into_iter()
         .chain(linking::closure(contents.mirror_state(&name)).map(str::to_owned))
+        .chain(delivery.iter().flat_map(|(_, it)| it.remarks(&name)))
         .chain(unhealthy)
         .chain(error.map(|it| format!("Some figures are unknown: {it}")));
     let figures = json!({
@@ -80,6 +98,10 @@ pub(super) async fn figures(visit: Visit, Name(name): Name) -> Result<Response> 
         "cleanup": contents.policy(&name),
         "retention": contents.retention(&name),
         "retentionHeld": contents.is_retention_held(&name),
+        "deliversTo": delivery.as_ref().map(|(target, _)| &**target),
+        "waiting": delivery.as_ref().map(|(_, it)| it.waiting_text()),
+        "nextDue": delivery.as_ref().map(|(_, it)| it.next_due_text(format::time)),
+        "lateness": delivery.as_ref().map(|(_, it)| it.late_text()),
         "groups": groups,
         "problem": Vec::from_iter(problems).join(" "),
     });

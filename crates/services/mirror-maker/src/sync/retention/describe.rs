@@ -11,6 +11,7 @@ use ottla_client::{
         describe_configs_response::DescribeConfigsResourceResult,
     },
 };
+use ottla_types::delivery::{Delays, MAX_DELAY, TARGET};
 
 use super::limits::{self, Comparison, Limits, RETENTION_MS};
 use crate::sync::{Shared, settings::TOPIC_SOURCE};
@@ -123,7 +124,12 @@ async fn ask_broker(
     let resources = topics.iter().map(|topic| DescribeConfigsResource {
         resource_type: ConfigResource::TOPIC,
         resource_name: (*topic).into(),
-        configuration_keys: Some(limits::keys().map(Into::into).collect()),
+        configuration_keys: Some(
+            limits::keys()
+                .chain([TARGET, MAX_DELAY])
+                .map(Into::into)
+                .collect(),
+        ),
         ..DescribeConfigsResource::default()
     });
     let request = DescribeConfigsRequest {
@@ -140,6 +146,14 @@ async fn ask_broker(
                 Values::Effective => entry.value.as_deref(),
                 Values::Inherited => inherited(entry),
             }
+        };
+        // The copy of a waiting topic needs only the records that may still wait.
+        let needed = Delays::of(value).map(|it| it.copy_retention_ms().to_string());
+        let value = |key: &str| {
+            needed
+                .as_deref()
+                .filter(|_| key == RETENTION_MS)
+                .or_else(|| value(key))
         };
         let is_inherited = |key: &str| {
             let mut entries = result.configs.iter();

@@ -10,6 +10,7 @@ use ottla_client::{
     admin::{acls::Acl, credentials::ScramMechanism},
 };
 use ottla_operations::cluster_file::{ClusterFile, Subject, Topic};
+use ottla_types::delivery::TARGET;
 
 /// The changes that take a cluster to the state of the files.
 #[derive(Debug, Default)]
@@ -119,6 +120,8 @@ pub(super) enum Phase {
     SettingsBeforeDefaults,
     BrokerDefaults,
     CreateTopics,
+    /// The target of a waiting topic must exist.
+    CreateWaitingTopics,
     Settings,
     Partitions,
     DeleteTopics,
@@ -133,8 +136,11 @@ pub(super) enum Phase {
 }
 
 impl Action {
-    pub(super) const fn phase(&self) -> Phase {
+    pub(super) fn phase(&self) -> Phase {
         match self {
+            Self::CreateTopic(topic) if topic.config.contains_key(TARGET) => {
+                Phase::CreateWaitingTopics
+            }
             Self::CreateTopic(_) => Phase::CreateTopics,
             Self::AddPartitions { .. } => Phase::Partitions,
             Self::SetReplicas { .. } => Phase::Replicas,
@@ -150,7 +156,7 @@ impl Action {
 }
 
 /// A key whose value changes. `None` stands for a key that is not set.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Difference<V> {
     pub(super) key: String,
     pub(super) old: Option<V>,

@@ -13,7 +13,7 @@ use ottla_types::text::{Escaped, abridged, joined};
 use super::{
     Job,
     change::{Action, Phase, Plan, obstacle},
-    lockout, losses, moves, passwords,
+    delivery, lockout, losses, moves, passwords,
     submit::{self, CONCURRENT_REQUESTS},
 };
 use crate::{java::exception::Exception, shared::cluster_state::is_denied};
@@ -24,11 +24,16 @@ pub(super) async fn complete(job: &Job<'_>, plan: &mut Plan) -> Result<(), Excep
     plan.changes.sort_by(|a, b| a.subject.cmp(&b.subject));
     growth(job, plan).await;
     collisions(job, plan);
+    delivery::check_pairs(job, plan);
     outside_owns(job, plan);
     deletions(job, plan).await?;
     undeletable(job, plan).await?;
     let mut obstacles = Vec::new();
     for (phase, changes) in plan.phases() {
+        let stand_ins = Vec::from_iter(changes.iter().map(|it| delivery::stand_in(plan, it)));
+        let changes = changes.into_iter().zip(&stand_ins);
+        let changes =
+            Vec::from_iter(changes.map(|(change, stand_in)| stand_in.as_ref().unwrap_or(change)));
         for (subject, error) in submit::validate(job.admin, phase, &changes).await? {
             obstacles.push(obstacle(job.file, subject, Escaped(error)));
         }

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_config::Scope;
 use ottla_operations::cluster_file::{Settings, Subject, Topic};
 use ottla_types::{
-    system_topics::is_of_users,
+    delivery::TARGET,
+    system_topics::{UNLIMITED, WAITING, is_of_users},
     text::{Escaped, counted, shell_word},
 };
 
@@ -139,7 +140,12 @@ fn existing_topic(job: &Job<'_>, name: &str, found: &FoundTopic, wanted: &Topic,
         let losses = Vec::from_iter((to < from[1]).then_some(loss));
         plan.add(subject(), Action::SetReplicas { from, to }, losses);
     }
-    let changed = differences(&found.own.config, &wanted.config);
+    let mut changed = differences(&found.own.config, &wanted.config);
+    if wanted.config.contains_key(TARGET) {
+        // The controller gives a waiting topic these settings.
+        let is_given = |key: &str| UNLIMITED.iter().chain(WAITING).any(|it| it.key == key);
+        changed.retain(|it| it.new.is_some() || !is_given(&it.key));
+    }
     if let Some(held) = changed.iter().find(|it| found.held.contains(&it.key)) {
         let reason = format!(
             "{} is suspended since the topic was undeleted or restored. First run `ottla restore --enable-retention --topic {} --execute`.",

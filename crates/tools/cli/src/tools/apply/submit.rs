@@ -78,7 +78,7 @@ async fn submit<'a>(
         | Phase::BrokerDefaults
         | Phase::Settings
         | Phase::SettingsAfterMoves => Ok(settings(admin, changes, validate_only).await),
-        Phase::CreateTopics | Phase::Partitions => {
+        Phase::CreateTopics | Phase::CreateWaitingTopics | Phase::Partitions => {
             topics(admin, phase, changes, validate_only).await
         }
         Phase::Quotas => Ok(one_by_one(admin, changes, validate_only).await),
@@ -230,7 +230,9 @@ async fn send_topics(
         }
     }
     match phase {
-        Phase::CreateTopics => admin.submit_topics(&created, validate_only).await,
+        Phase::CreateTopics | Phase::CreateWaitingTopics => {
+            admin.submit_topics(&created, validate_only).await
+        }
         Phase::DeleteTopics => {
             admin
                 .delete_topics(&Vec::from_iter(changes.keys().map(|it| (*it).to_owned())))

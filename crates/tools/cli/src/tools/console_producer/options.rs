@@ -170,6 +170,10 @@ const OPTIONS: &[Opt] = &[
     text("header", "name:value", "A header of all records. It may be repeated.").extension(),
     text("partition", "partition", "The partition of all records. Otherwise the key chooses it.").of(Kind::Int).extension(),
     text("timestamp", "time", "The time of all records: an age such as 2h, or a date and time in UTC or with an offset.").extension(),
+    text("deliver-in", "time", "In a waiting topic, the delay after which each record is delivered, such as 30m.").extension(),
+    text("deliver-at", "time", "In a waiting topic, the time at which all records are delivered, such as 2027-03-01T14:30:00Z.").extension(),
+    text("deliver-id", "id", "In a waiting topic, the id by which a record replaces the one with the same key and id.").extension(),
+    text("cancel", "id", "Read no input, and cancel the waiting record with this id and the --key.").extension(),
     new_topic::OPTION,
     shared::KEY_FORMAT,
     shared::VALUE_FORMAT,
@@ -192,6 +196,20 @@ pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<(), i32> 
     }
     USAGE.require(parsed, &["topic"], err)?;
     check_input(parsed, err)?;
+    let of_records = [
+        "deliver-in",
+        "deliver-at",
+        "deliver-id",
+        "input",
+        "key-separator",
+        "value-format",
+        "line-reader",
+        "reader-config",
+        "reader-property",
+        "property",
+        "create-topic",
+    ];
+    USAGE.exclude(parsed, "cancel", &of_records, err)?;
     check_bootstrap(parsed, err)?;
     for (old, new) in RENAMED {
         if parsed.has(old) && parsed.has(new) {

@@ -6,6 +6,8 @@ use std::{
     os::fd::AsFd as _,
 };
 
+use ottla_client::{Admin, ClientError, ErrorCode};
+
 use super::{
     lines::{Lines, unreadable},
     parser::Parser,
@@ -51,6 +53,29 @@ pub(super) async fn check(
             .map_err(|error| unreadable(&error))?;
     }
     Ok(is_new)
+}
+
+/// Refuses a time of delivery for an ordinary topic. Returns the topic after which the subjects of the schemas are named.
+pub(super) async fn check_delivery(
+    settings: &Settings,
+    has_schema: bool,
+) -> Result<String, Exception> {
+    let (name, timing) = (&*settings.topic, &settings.timing);
+    if timing.is_empty() && !has_schema {
+        return Ok(name.to_owned());
+    }
+    let metadata = Admin::new(settings.client.clone())
+        .describe_partitions(&[name.into()])
+        .await?;
+    let topic = metadata.topics.get(name);
+    if let Some(topic) =
+        topic.filter(|it| it.error == ErrorCode::TOPIC_AUTHORIZATION_FAILED && !timing.is_empty())
+    {
+        return Err(ClientError::api(topic.error).into());
+    }
+    (timing.check_topic(name, topic.and_then(|it| it.delays.as_ref())))
+        .map_err(|error| Exception::illegal_argument(error.to_string()))?;
+    Ok(topic.map_or(name, |it| it.schema_topic(name)).to_owned())
 }
 
 /// Standard input, if it is a regular file and so can be read twice. Only `ottla TOOL` is sure to read that of the process.

@@ -3,7 +3,7 @@
 use std::{cell::Cell, time::Duration};
 
 use ottla_client::{Awaited, ClientError, FailedRecord, ProduceRecord, Producer};
-use ottla_records::{BatchView, Decompressor};
+use ottla_records::{BatchView, Decompressor, Header};
 use tokio::time::sleep;
 
 use super::{
@@ -71,6 +71,10 @@ impl Sending<'_> {
         let mut decompressor = Decompressor::new();
         let contents = batch.records(&mut decompressor).map_err(unusable)?;
         let mut headers = Vec::new();
+        let timing = self
+            .settings
+            .timing
+            .headers(ottla_client::internal::clock::wall_ms());
         for (label, content) in chunk.labels.iter().zip(contents) {
             let content = content.map_err(unusable)?;
             self.passed.set(label.line - 1);
@@ -81,12 +85,16 @@ impl Sending<'_> {
             }
             headers.clear();
             headers.extend(content.headers);
+            headers.extend(timing.iter().map(|(name, value)| Header {
+                key: name.as_bytes(),
+                value: Some(value.as_bytes()),
+            }));
             let record = ProduceRecord {
                 topic: &self.settings.topic,
                 partition: label.partition,
                 timestamp: label.timestamp,
                 key: content.key,
-                value: content.value,
+                value: content.value.filter(|_| !self.settings.cancels),
                 headers: &headers,
             };
             self.one(&record).await?;

@@ -2,7 +2,7 @@
 
 use ottla_client::{Connector, ProducerConfig};
 use ottla_config::Properties;
-use ottla_types::{Saturate, text::Quoted};
+use ottla_types::{Saturate, delivery::Timing, text::Quoted};
 
 use super::Mistake;
 use crate::{
@@ -42,6 +42,9 @@ pub(super) struct Settings {
     pub(super) headers: Vec<(String, String)>,
     pub(super) partition: Option<i32>,
     pub(super) timestamp: Option<i64>,
+    pub(super) timing: Timing,
+    /// Whether the only record is a cancellation.
+    pub(super) cancels: bool,
     pub(super) client: Connector,
     pub(super) producer: ProducerConfig,
     pub(super) properties: Properties,
@@ -88,6 +91,8 @@ impl Settings {
             headers: (parsed.values("header").into_iter().map(header)).collect::<Result<_, _>>()?,
             partition: partition(parsed)?,
             timestamp: time_of(parsed, "timestamp")?,
+            timing: timing(parsed)?,
+            cancels: parsed.has("cancel"),
             client,
             producer: config,
             properties,
@@ -112,6 +117,12 @@ fn header(text: &str) -> Result<(String, String), Exception> {
             Quoted(text)
         ))),
     }
+}
+
+fn timing(parsed: &Parsed) -> Result<Timing, Exception> {
+    let id = parsed.value("deliver-id")?.or(parsed.value("cancel")?);
+    Timing::parse(parsed.value("deliver-in")?, parsed.value("deliver-at")?, id)
+        .map_err(|mistake| Exception::illegal_argument(mistake.to_string()))
 }
 
 fn partition(parsed: &Parsed) -> Result<Option<i32>, Exception> {

@@ -13,7 +13,7 @@ use ottla_types::{
 };
 use tokio::time::sleep;
 
-use super::{deleted::advice, usage};
+use super::{deleted::advice, delivery, usage};
 use crate::{
     args::{lists::topic_pattern, options::Parsed},
     io::{Io, Sink},
@@ -81,7 +81,15 @@ async fn create_one(
 }
 
 fn new_topic(parsed: &Parsed, name: &str) -> Result<NewTopic, Exception> {
-    let configs = configs(parsed)?;
+    let mut configs = configs(parsed)?;
+    for (key, value) in delivery::settings(parsed)? {
+        if configs.iter().any(|(other, _)| *other == key) {
+            return Err(Exception::illegal_argument(format!(
+                "--config repeats {key}, which another option sets."
+            )));
+        }
+        configs.push((key, value));
+    }
     let partitions = number(parsed, "partitions")?;
     let factor = number(parsed, "replication-factor")?;
     let assignments = text(parsed, "replica-assignment")?

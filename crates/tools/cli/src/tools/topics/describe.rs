@@ -12,6 +12,7 @@ use serde_json::{Map, Value, json};
 
 use super::{
     commands::{ensure_found, keep_matching, listed, not_listed, number, text},
+    delivery::Deliveries,
     usage,
 };
 use crate::{
@@ -79,6 +80,12 @@ pub(super) async fn describe(
         false => None,
     };
     let use_of = |topic: &DescribedTopic| uses.as_ref().map(|it| it.of(topic.id));
+    let described = if filters.looks_at_replicas() && format == Format::Text {
+        &[]
+    } else {
+        &topics[..]
+    };
+    let deliveries = Box::pin(Deliveries::load(admin, described, &configs)).await;
     // This request is the last, since an unanswered one blocks its connection.
     let moves = moves(admin, &io.err).await;
     let live: Vec<i32> = brokers.iter().map(|broker| broker.id).collect();
@@ -90,7 +97,13 @@ pub(super) async fn describe(
         output::json(
             out,
             &selected
-                .map(|it| it.document(&moves, &use_of(it.topic).unwrap_or_default()))
+                .map(|it| {
+                    let mut document = it.document(&moves, &use_of(it.topic).unwrap_or_default());
+                    if let Some(delivery) = deliveries.document(&it.topic.name) {
+                        document["delivery"] = delivery;
+                    }
+                    document
+                })
                 .collect(),
         );
         return Ok(());
@@ -100,6 +113,12 @@ pub(super) async fn describe(
         if !filters.looks_at_replicas() {
             print_topic(&mut text, it.topic, &it.configs, &moves);
             text.extend(use_of(it.topic).as_ref().map(usage::line));
+            // Apache Kafka's tool has no such lines, and scripts parse its output.
+            text.extend(
+                deliveries
+                    .lines(&it.topic.name)
+                    .filter(|_| io.err.is_ottla()),
+            );
         }
         for (partition, moving) in it.partitions {
             print_partition(&mut text, it.topic, partition, moving);

@@ -133,6 +133,8 @@ const OPTIONS: &[Opt] = &[
     )
     .of(Kind::Int),
     flag("exact", "Read --topic as one name, not as a regular expression. `describe`, `alter` and `delete` with a name imply this.").extension(),
+    text("deliver-to", "topic", "With --create, make a waiting topic, whose records are delivered to this topic when they are due.").extension(),
+    text("delay", "time", "With --deliver-to, the delay of records that have no time of their own, such as 30s.").extension(),
     text("unused", "time", "With --list, only the topics that no client has written or read for this long, such as 7d.").extension(),
     flag("list-deleted", "List the deleted topics, and what is left of them.").extension(),
     flag("undelete", "Show the plan to bring back the deleted topics given as --topic NAME[:ID] or a regular expression.").extension(),
@@ -225,6 +227,10 @@ pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<Option<Co
     };
     check_required(parsed, *action, err)?;
     check_combinations(parsed, err)?;
+    if *action != Action::Create && parsed.count(&["deliver-to", "delay"]) > 0 {
+        let message = "--deliver-to and --delay need --create. To change a topic, use `ottla topics set TOPIC ottla.delivery.target=NAME`.";
+        return Err(USAGE.refuse(err, message));
+    }
     if parsed.has("delete-config") {
         if err.is_ottla() {
             let message =
