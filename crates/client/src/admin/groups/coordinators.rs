@@ -14,7 +14,7 @@ use ottla_types::ErrorCode;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::{
-    Admin, BrokerNode, ClientError, Connection,
+    Admin, BrokerNode, ClientError, Cluster, Connection,
     cluster::{Topics, is_coordinator_lost},
 };
 
@@ -172,17 +172,14 @@ impl Admin {
         let connection = cluster.any(deadline, &call).await?;
         let lookup = async {
             let version = connection.version_of(ApiKey::FIND_COORDINATOR)?;
-            let mut requests = Vec::new();
-            for groups in groups.chunks(if version >= 4 { GROUPS_PER_REQUEST } else { 1 }) {
-                requests.push(find(&connection, version, groups));
-            }
+            let chunks = groups.chunks(if version >= 4 { GROUPS_PER_REQUEST } else { 1 });
+            let requests = chunks.map(|groups| find(cluster, &connection, groups));
             let answers = try_join_all(requests).await?;
             let found: GroupResults<_> = answers.into_iter().flatten().collect();
             let known = cluster.metadata();
             let mut nodes = found.values().flatten();
             if is_retry || nodes.any(|node| !known.brokers.contains_key(&node.id)) {
-                let topics = Topics::Named(&[]);
-                cluster.refresh_from(&connection, topics, false).await?;
+                cluster.refresh(Topics::Named(&[]), false, deadline).await?;
             }
             Ok(found)
         };
@@ -190,10 +187,10 @@ impl Admin {
     }
 }
 
-/// One FindCoordinator request. Before version 4 it can ask about only one group.
+/// One FindCoordinator request, which goes to other brokers too if `first` hangs. Before version 4 it can ask about only one group.
 async fn find(
-    connection: &Connection,
-    version: i16,
+    cluster: &Cluster,
+    first: &Arc<Connection>,
     groups: &[String],
 ) -> Result<GroupResults<BrokerNode>, ClientError> {
     let node = |id, host: &str, port| BrokerNode {
@@ -203,18 +200,21 @@ async fn find(
         rack: None,
         is_fenced: false,
     };
-    let mut request = FindCoordinatorRequest::default();
-    if let (..4, [group]) = (version, groups) {
-        request.key = group.into();
-        let reply = connection.call_at(version, &request).await?;
-        let found = reply.decode(FindCoordinatorResponse::decode)?;
-        let result = ClientError::check(found.error_code, None)
-            .map(|()| node(found.node_id, &found.host, found.port));
+    let request = |version| {
+        let mut request = FindCoordinatorRequest::default();
+        match (version, groups) {
+            (..4, [group]) => request.key = group.into(),
+            _ => request.coordinator_keys = groups.iter().map(Into::into).collect(),
+        }
+        request
+    };
+    let (reply, _) = cluster.call_any(Arc::clone(first), request).await?;
+    let response = reply.decode(FindCoordinatorResponse::decode)?;
+    if let (..4, [group]) = (reply.version(), groups) {
+        let result = ClientError::check(response.error_code, None)
+            .map(|()| node(response.node_id, &response.host, response.port));
         return Ok(GroupResults::from([(group.clone(), result)]));
     }
-    request.coordinator_keys = groups.iter().map(Into::into).collect();
-    let reply = connection.call_at(version, &request).await?;
-    let response = reply.decode(FindCoordinatorResponse::decode)?;
     let results = response.coordinators.iter().map(|found| {
         let result = ClientError::check(found.error_code, None)
             .map(|()| node(found.node_id, &found.host, found.port));

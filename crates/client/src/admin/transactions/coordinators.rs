@@ -1,10 +1,10 @@
 //! Calls that transaction coordinators answer.
 
-use std::{collections::BTreeSet, fmt, time::Duration};
+use std::{collections::BTreeSet, fmt, sync::Arc, time::Duration};
 
 use futures_util::future::try_join_all;
 use ottla_protocol::{
-    ApiKey, Request,
+    Request,
     messages::{
         DescribeTransactionsRequest, DescribeTransactionsResponse, FindCoordinatorRequest,
         FindCoordinatorResponse, InitProducerIdRequest, InitProducerIdResponse,
@@ -15,7 +15,7 @@ use ottla_types::{ErrorCode, TopicPartition, extensions::tags};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::{
-    Admin, ClientError, Connection, Reply, admin::partitions::requests::unassigned, clock,
+    Admin, ClientError, Cluster, Connection, Reply, admin::partitions::requests::unassigned, clock,
     cluster::Topics, coordinator::millis,
 };
 
@@ -273,11 +273,10 @@ impl Admin {
         while Instant::now() < deadline {
             let attempt = async {
                 let connection = cluster.any(deadline, call).await?;
-                let node = coordinator(&connection, id).await?;
+                let node = coordinator(cluster, connection, id).await?;
                 api = request_api;
                 if is_retry || !cluster.metadata().brokers.contains_key(&node) {
-                    let topics = Topics::Named(&[]);
-                    cluster.refresh_from(&connection, topics, false).await?;
+                    cluster.refresh(Topics::Named(&[]), false, deadline).await?;
                 }
                 let reply = cluster.connect(node).await?.call(&request).await?;
                 read(node, &reply)
@@ -299,16 +298,23 @@ fn is_temporary(error: &ClientError) -> bool {
 }
 
 /// The node id of the coordinator of the transactional id `id`.
-async fn coordinator(connection: &Connection, id: &str) -> Result<i32, ClientError> {
-    let mut request = FindCoordinatorRequest {
-        key_type: TRANSACTION_KEY,
-        ..FindCoordinatorRequest::default()
+async fn coordinator(
+    cluster: &Cluster,
+    first: Arc<Connection>,
+    id: &str,
+) -> Result<i32, ClientError> {
+    let request = |version| {
+        let mut request = FindCoordinatorRequest {
+            key_type: TRANSACTION_KEY,
+            ..FindCoordinatorRequest::default()
+        };
+        match version {
+            ..4 => request.key = id.into(),
+            _ => request.coordinator_keys = vec![id.into()],
+        }
+        request
     };
-    match connection.version_of(ApiKey::FIND_COORDINATOR)? {
-        ..4 => request.key = id.into(),
-        _ => request.coordinator_keys = vec![id.into()],
-    }
-    let reply = connection.call(&request).await?;
+    let (reply, _) = cluster.call_any(first, request).await?;
     let response = reply.decode(FindCoordinatorResponse::decode)?;
     let (code, node) = match response.coordinators.first() {
         Some(found) => (found.error_code, found.node_id),
