@@ -152,7 +152,7 @@ class Drill:
         return "Apache Kafka keeps the waiting records, and Ottla then continues without a repeat"
 
 
-def run(apache: Apache, ottla: Path | None, work: Path, table: Table, seed: int) -> None:
+def run(apache: Apache, ottla: Path | None, work: Path, seed: int, table: Table) -> None:
     if ottla is None:
         raise Skipped("needs the ottla binary")
     with ExitStack() as stack:

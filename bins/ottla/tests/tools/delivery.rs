@@ -367,7 +367,7 @@ fn the_targets_schemas_are_checked_when_a_record_is_written_and_not_when_it_is_d
     pair.await_text("topics describe jobs", "validation=true");
     assert_refused(
         &pair.produce("--deliver-in 0s", "plain"),
-        "schema validation",
+        "has no schema id",
     );
     pair.produce(&format!("--deliver-in 0s {registry}"), "\"checked\"")
         .ok();
