@@ -17,7 +17,7 @@ from lab.matrix.driver import Drivers
 from lab.matrix.runner import Runner
 from lab.matrix.stage import SITUATIONS
 
-# The last release that ends compacted segments with empty batches.
+# 0.1.1, the last release that ends compacted segments with empty batches.
 OLD_RELEASE = "f140516"
 GROUPS = {group: [name for name, situation in SITUATIONS.items() if situation.group == group] for group in situations.__all__}
 QUICK = {"compacted": ["kafka-go", "kafkajs"], "compacted-transactions": ["kafka-python"]}

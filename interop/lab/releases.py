@@ -1,4 +1,7 @@
-"""Binaries of earlier releases, built once from this repository's history."""
+"""Binaries of earlier releases, built once from this repository's history.
+
+A binary that the cache already has as `ottla-COMMIT/ottla` is used without a build.
+"""
 
 from __future__ import annotations
 

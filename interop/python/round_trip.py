@@ -1,4 +1,4 @@
-"""What the Python clients of the interop suite share: the course of a round trip (see interop/README.md) and its files."""
+"""What the Python clients of the interop suite share: the course of a round trip (see lab/clients.py) and its files."""
 
 import sys
 from concurrent.futures import ThreadPoolExecutor

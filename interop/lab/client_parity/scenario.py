@@ -1,4 +1,7 @@
-"""Runs the faults one after the other on one cluster, with a row in the table for each."""
+"""Runs the faults one after the other on one cluster, with a row in the table for each.
+
+Only the findings of ottla-client fail a row, even if the Java client has them too.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Writes logs, damages them on a running, a stopped and a killed node, and reads them with librdkafka."""
+"""Writes logs, damages them on a running, a stopped and a killed node, and reads them with librdkafka.
+
+The consumer has `check.crcs=false`, so only the broker can detect the damage. No log is damaged before the high watermark checkpoint
+has its end. `damage.log` lists the damage of a run.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The usual source of the scenarios: Apache Kafka under the conditions of a managed service in another region."""
+"""The usual source of the scenarios: Apache Kafka under the conditions of a managed service in another region.
+
+Proxies add 80 ms to each round trip, and the users of the link and the mirror have only the documented rights. A scenario fails
+unless the brokers' logs show that the quota has throttled its remote user.
+"""
 
 from __future__ import annotations
 

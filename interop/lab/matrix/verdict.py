@@ -1,4 +1,13 @@
-"""Names the faults in what a client has delivered, and decides which of them count against Ottla."""
+"""Names the faults in what a client has delivered, and decides which of them count against Ottla.
+
+A fault fails the run, unless its cell has one of these results:
+
+    as on Apache Kafka   apache.tsv has the same kinds of fault for Apache Kafka. A situation that only Ottla has
+                         names the most similar one.
+    documented           The fault follows from a documented difference, such as fast failover during a short pause.
+    varying              kafka-go or @platformatic/kafka has reported an error in an event, but one of up to five runs was free of it.
+                         To compare the rates, run both servers with `--repeat 5`.
+"""
 
 from __future__ import annotations
 

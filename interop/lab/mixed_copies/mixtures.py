@@ -1,4 +1,12 @@
-"""The recipes that make one data directory from the moments of a life."""
+"""The recipes that make one data directory from the moments of a life.
+
+    snapshot          One moment.
+    two-pass          Copied once or twice while the node runs, and again after a clean stop, without deleting anything.
+    live-copy         One pass over a running node: some entries are from one moment, and the others from the next.
+    unpacked-over     A backup is unpacked over the directory of the stopped node.
+    older-partition   The directory of one partition is replaced with that of a backup.
+    older-metadata    The directory of the metadata log is replaced with that of a backup.
+"""
 
 from __future__ import annotations
 

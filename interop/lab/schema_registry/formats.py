@@ -1,4 +1,12 @@
-"""An order that refers to a customer, in each format: two compatible versions, and a third that changes a field's type."""
+"""An order that refers to a customer, in each format: two compatible versions, and a third that changes a field's type.
+
+The Protobuf schema has no map, and franz-go registers with `normalize=true`. This avoids three failures between clients, which follow
+from converting between text and descriptors as Confluent's server does:
+
+- Relative type names in a text stay relative in its descriptor, where the JavaScript client does not find them.
+- A map in a text has no `type` in its descriptor, so the JavaScript client cannot decode its entries.
+- A map in a descriptor becomes a message with `option map_entry` in its text, which protocompile refuses.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +23,7 @@ VALUES = [FIRST, FIRST | {"id": "o-2", "note": "fragile"}, FIRST | {"id": "o-3",
 
 CUSTOMER_PROTO = 'syntax = "proto3";\npackage shop;\nmessage Customer { string name = 1; }\n'
 # Order is not the first message, so its index is on the wire. The unused fields must survive the conversions between text and descriptor.
-# There is no map, which not all clients can read from each other: see README.md.
+# There is no map, for the reasons in the module's docstring.
 ORDER_PROTO = """\
 syntax = "proto3";
 package shop;

@@ -7,6 +7,8 @@ Protobuf, the path of its `descriptors`), `topics` (each with `name` and `header
 `write` registers the reference under its name. For each topic, it registers the versions in order under `TOPIC-value`, and produces each
 one's value, with the schema's id in a header if `headers` is true. It prints for each version null, or the status and code of the refusal.
 `read` prints each record's decoded `value`, and in `headers` whether it has the header.
+
+The franz-go client does not validate JSON against its schema.
 """
 
 from __future__ import annotations

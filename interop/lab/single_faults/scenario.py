@@ -1,4 +1,8 @@
-"""Runs the faults one after the other, with a row in the table for each."""
+"""Runs the faults one after the other, with a row in the table for each.
+
+A row reports whether the waits meet the target of 3 s, but a wait fails it only if Ottla's writes do not resume within 60 s.
+Each cluster's folder has the times of the fault in `events.log`, and all verdicts in `health.log`.
+"""
 
 from __future__ import annotations
 

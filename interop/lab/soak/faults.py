@@ -1,4 +1,7 @@
-"""The faults, and their seeded schedule."""
+"""The faults, and their seeded schedule.
+
+The seed selects the faults, their nodes and their delays. The timing of the processes still varies between runs.
+"""
 
 from __future__ import annotations
 

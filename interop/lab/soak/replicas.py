@@ -1,4 +1,7 @@
-"""The comparison of the replicas' files, including those of internal topics."""
+"""The comparison of the replicas' files, including those of internal topics.
+
+The metadata log is not compared.
+"""
 
 from __future__ import annotations
 

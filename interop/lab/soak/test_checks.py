@@ -1,4 +1,7 @@
-"""Tests of the soak's checks and schedule, without a cluster."""
+"""Tests of the soak's checks and schedule, without a cluster.
+
+    PYTHONPATH=interop python3 -m unittest lab.soak.test_checks
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The workloads of the brokers' features, and the list of all workloads."""
+"""The workloads of the brokers' features, and the list of all workloads.
+
+To add a feature, write a subclass of `Workload` with its settings and its `evidence`, and list it here. `Tiering` is a short example.
+"""
 
 from __future__ import annotations
 

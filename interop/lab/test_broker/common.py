@@ -1,4 +1,7 @@
-"""Empty projects of an ordinary user, and the search for what a killed test runner has left in them. Needs Linux, for /proc."""
+"""Empty projects of an ordinary user, and the search for what a killed test runner has left in them. Needs Linux, for /proc.
+
+Started as root, the projects use the first `python3`, `node` and `java` on the `PATH` that are outside root's home directory.
+"""
 
 from __future__ import annotations
 
