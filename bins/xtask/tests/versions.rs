@@ -48,8 +48,8 @@ fn resolve(requirement: &str) -> Result<(), String> {
 }
 
 #[test]
-fn programs_that_ask_for_the_first_release_resolve() {
-    for requirement in ["0.1.0", "0.1"] {
+fn programs_that_ask_for_this_minor_version_resolve() {
+    for requirement in ["0.2.0", "0.2"] {
         assert_eq!(resolve(requirement), Ok(()), "{requirement}");
     }
     let error = resolve("0.0.9").unwrap_err();

@@ -7,7 +7,7 @@
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <ottla.version>0.1.3</ottla.version>
+    <ottla.version>0.2.0</ottla.version>
     <kafka.version>4.4.0</kafka.version>
     <junit.version>6.1.3</junit.version>
   </properties>

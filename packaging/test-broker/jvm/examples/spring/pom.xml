@@ -12,7 +12,7 @@
   <version>1</version>
   <properties>
     <java.version>25</java.version>
-    <ottla.version>0.1.3</ottla.version>
+    <ottla.version>0.2.0</ottla.version>
   </properties>
   <dependencies>
     <dependency>
