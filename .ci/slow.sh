@@ -67,6 +67,7 @@ interop() {
     full-*) debian_install e2fsprogs xfsprogs btrfs-progs ;;
     logins) debian_install krb5-kdc krb5-admin-server ;;
     opa) command -v opa >/dev/null || conda_install opa opa ;;
+    first-hour) debian_install iproute2 kcat ;;
     rest-faults) command -v chromium >/dev/null || debian_install chromium ;;
     single-faults | cluster-init) debian_install iproute2 nftables e2fsprogs ;;
     *upgrade*) fetch_history ;;

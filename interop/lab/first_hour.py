@@ -5,7 +5,7 @@ may download packages run outside. A Python or Java block is written to the file
 in mirroring/manual.py. A comment "exits with N" gives the exit code, and a command that reports a state is repeated until it matches.
 
 Nothing is compiled: the binary under test stands in for `cargo build` and `cargo run`, and the xtask that is already built for
-`cargo xtask`. The README's `cargo test` is left out. The result has the seconds that each section took, which the tutorial states.
+`cargo xtask`. The README's `cargo test` is left out. The result has the seconds that each section took.
 """
 
 from __future__ import annotations
@@ -214,6 +214,7 @@ def run(ottla: Path, work: Path, table: Table) -> None:
     # One user reads all pages, so the tutorial meets the data that the README has left.
     with user(ottla, work / "pages") as shell:
         with table.row("first-hour", "README.md") as shown:
+            require("kcat")
             shell.enter("ottla")
             shown.append(shell.read(ROOT / "README.md"))
             shell.follow("console", STOP_SERVER)

@@ -30,8 +30,9 @@ def texts(expected: Expected) -> dict[Path, str]:
     passed = counts["all", PASS]
     differing = sum(counts["all", reason] for reason in DIFFERENCES)
     others = sum(counts["all", reason] for reason in REASONS) - differing
+    added = counts["all", "setting"]
     total = (
-        f"{passed:,} cases pass, and {differing:,} meet a deliberate difference. "
+        f"{passed:,} cases pass, {differing - added:,} meet a deliberate difference, and {added:,} need an added setting. "
         f"Another {others:,} cannot run, mostly because they need Java objects or plugins in the broker."
     )
     share = f"So {1000 * passed // max(passed + differing, 1) / 10} % of the cases that can run pass."

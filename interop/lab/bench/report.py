@@ -13,7 +13,7 @@ from .command import ROOT
 from .disk import STALL_MS
 from .headline import LOADS, Load, Run
 from .model import MODEL
-from .results import Comparison, Results, by_client, number, per_request
+from .results import Results, number
 from .servers import NULL
 
 RESULTS, CHART = ROOT / "benches/results/headline.json", ROOT / "docs/images/cpu-time.svg"
@@ -23,6 +23,9 @@ NAMES = {SYNCED: "Ottla", UNSYNCED: "Ottla, unsynced", NULL: "Null broker", MODE
 PER_REQUEST = {"megabytes": "MB/s", "cpu": "CPU µs/request", "p50": "p50 ms", "p99": "p99 ms", "p999": "p99.9 ms"}
 PER_GB = {"megabytes": "MB/s", "cpu_per_gb": "CPU s/GB"}
 KEPT_UP = 0.95
+# The loads in the README's table, and its columns that have the figures of both servers.
+FEATURED = ("three-full", "three-low", "single-1k", "fetch-64k", "all-16k")
+PAIRED = ("megabytes", "p50", "p99")
 
 
 def spread(values: list[float]) -> str:
@@ -38,8 +41,7 @@ def cell(runs: dict[str, list[Run]], server: str, column: str) -> str:
     own, kafka = ([run[column] for run in runs.get(it, []) if column in run] for it in (server, KAFKA))
     if not own:
         return ""
-    sign = -1 if column == "megabytes" else 1
-    is_worse = kafka and sign * median(own) > sign * median(kafka) and number(median(own)) != number(median(kafka))
+    is_worse = kafka and _is_worse(column, median(own), median(kafka))
     return f"**{spread(own)}**" if is_worse and server in (SYNCED, UNSYNCED) else spread(own)
 
 
@@ -74,16 +76,17 @@ def tables(results: Results) -> str:
 
 
 def summary(results: Results) -> str:
-    """The README's tables, and its chart if there are real clients."""
-    lines = []
-    if clients := by_client(results):
-        lines += [f"![The CPU time of Ottla and Apache Kafka with real clients]({CHART.relative_to(ROOT).as_posix()})", "",
-                  "| Broker CPU seconds per GB | Write, `acks=all`: Ottla, sync on | Apache Kafka | Read: Ottla | Apache Kafka |", "|---|---:|---:|---:|---:|"]
-        lines += [*(row([", ".join(label), *_pair(write), *_pair(read)]) for label, (write, read) in clients.items()), ""]
-    if requests := per_request(results):
-        lines += ["| Broker CPU µs per request | Ottla, sync on | Apache Kafka |", "|---|---:|---:|"]
-        lines += [*(row([", ".join(label), *_pair(it)]) for label, it in requests.items()), ""]
-    return "\n".join([*lines, results["setup"], "The figures are medians. Bold marks where Ottla needs more than Apache Kafka.", ""])
+    """The README's chart, and its table of the featured loads and of the one on which Ottla does worst."""
+    compared = {name: runs for name, runs in results["loads"].items() if KAFKA in runs and not LOADS[name].beside}
+    worst = max(compared, key=lambda name: _disadvantage(compared[name], LOADS[name]), default=None)
+    lines = [f"![The CPU time of Ottla and Apache Kafka]({CHART.relative_to(ROOT).as_posix()})", "",
+             row(["Load", "CPU, of Kafka's", *(PER_REQUEST[it] for it in PAIRED)]), "|---|---:|" + "---:|" * len(PAIRED)]
+    for name in dict.fromkeys(it for it in (*FEATURED, worst) if it in compared):
+        shape, runs = LOADS[name], compared[name]
+        label = f"{shape.label}, {shape.detail}{' (the worst for Ottla)' if name == worst else ''}"
+        lines.append(row([label, f"{float(ratio(runs, SYNCED, shape.cpu_key)):.0%}", *(_pair(runs, it) for it in PAIRED)]))
+    legend = "Each pair has the medians of Ottla, with sync on, and of Apache Kafka. Bold marks where Ottla is worse."
+    return "\n".join([*lines, "", legend, results["setup"], ""])
 
 
 def write(results: Results, directory: Path) -> None:
@@ -105,11 +108,28 @@ def _table_of(shape: Load) -> int:
     return 2 if shape.is_acks_all else 1
 
 
-def _pair(times: Comparison | None) -> tuple[str, str]:
-    if not times:
-        return "", ""
-    own = number(median(times.ottla))
-    return f"**{own}**" if times.is_lost else own, number(median(times.kafka))
+def _medians(runs: dict[str, list[Run]], column: str) -> list[float]:
+    """The medians of synced Ottla and of Apache Kafka, if both have the column."""
+    values = [[run[column] for run in runs[server] if column in run] for server in (SYNCED, KAFKA)]
+    return [median(it) for it in values] if all(values) else []
+
+
+def _disadvantage(runs: dict[str, list[Run]], shape: Load) -> float:
+    """The largest factor by which Ottla is worse in a column of the README."""
+    pairs = {column: _medians(runs, column) for column in (shape.cpu_key, *PAIRED)}
+    return max(it[1] / it[0] if column == "megabytes" else it[0] / it[1] for column, it in pairs.items() if it)
+
+
+def _pair(runs: dict[str, list[Run]], column: str) -> str:
+    if not (medians := _medians(runs, column)):
+        return ""
+    own, kafka = map(number, medians)
+    return f"**{own}** / {kafka}" if _is_worse(column, *medians) else f"{own} / {kafka}"
+
+
+def _is_worse(column: str, own: float, kafka: float) -> bool:
+    """Whether Ottla's figure is worse than Apache Kafka's, also when both are rounded."""
+    return (own < kafka if column == "megabytes" else own > kafka) and number(own) != number(kafka)
 
 
 def _with_part(path: Path, part: str) -> str:

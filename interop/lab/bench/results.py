@@ -1,4 +1,4 @@
-"""The recorded runs of the headline loads, and the CPU times that the README and the chart compare."""
+"""The recorded runs of the headline loads, and the CPU times that the chart compares."""
 
 from __future__ import annotations
 

@@ -8,7 +8,7 @@ from xml.etree import ElementTree
 
 from . import chart, events, first_read, load, report
 from .headline import LOADS, Run
-from .results import Results
+from .results import Results, by_client
 
 
 def results_of(times: dict[str, tuple[float, float]]) -> Results:
@@ -40,22 +40,23 @@ class Tables(unittest.TestCase):
         self.assertIn("|  | Model | 0.25 | 400 | 0.5 |  |", report.tables(results))
 
     def test_reads_with_a_deep_queue_have_their_own_row(self) -> None:
-        text = report.summary(results_of({"librdkafka-read-tls": (1, 2), "librdkafka-read-tls-deep-queue": (3, 4)}))
-        self.assertIn("| librdkafka, plain, TLS |  |  | 1 | 2 |\n| librdkafka, plain, TLS, deep queue |  |  | 3 | 4 |\n", text)
+        rows = by_client(results_of({"librdkafka-read-tls": (1, 2), "librdkafka-read-tls-deep-queue": (3, 4)}))
+        self.assertEqual(list(rows), [("librdkafka", "plain, TLS"), ("librdkafka", "plain, TLS, deep queue")])
 
     def test_a_load_without_apache_kafka_is_only_in_the_manual(self) -> None:
         results: Results = {"setup": "", "idle": [1], "loads": {"first-read": {"synced": [{"megabytes": 900, "cpu_per_gb": 0.4, "bare_write": 1}]}}}
         self.assertIn("| Ottla |  | 900 | 0.4 |  |", report.tables(results))
-        self.assertNotIn("|", report.summary(results))
+        self.assertNotIn("First read", report.summary(results))
         ElementTree.fromstring(chart.chart(results))
 
-    def test_the_readme_has_writing_and_reading_in_one_row(self) -> None:
-        self.assertIn("| librdkafka, lz4 | 0.2 | 0.4 | **0.3** | 0.15 |\n| librdkafka, lz4, relaxed | 0.1 | 0.4 |  |  |\n", report.summary(CLIENTS))
-
-    def test_the_readme_has_every_lost_load(self) -> None:
-        text = report.summary(results_of({name: (3 if name == "three-full" else 1, 2) for name in LOADS}))
-        self.assertIn("| Three nodes, 16 KiB, acks=all, 60 in flight | **3** | 2 |", text)
-        self.assertNotIn("128 KiB", text)
+    def test_the_readme_has_three_nodes_first_and_the_worst_load_last(self) -> None:
+        results = results_of({name: (3 if name == "java-write-lz4" else 1, 2) for name in LOADS})
+        rows = [it for it in report.summary(results).splitlines() if it.startswith("| ")][1:]
+        self.assertEqual(len(rows), 6)
+        self.assertEqual(rows[0], "| Three nodes, 16 KiB, acks=all, 60 in flight | 50% | 100 / 100 |  |  |")
+        self.assertIn("Java writes lz4, acks=all (the worst for Ottla) | 150% |", rows[-1])
+        results["loads"]["fetch-1m"]["synced"][0]["megabytes"] = 50
+        self.assertIn("(the worst for Ottla) | 50% | **50** / 100 |", report.summary(results))
 
 
 class Chart(unittest.TestCase):
