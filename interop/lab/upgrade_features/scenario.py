@@ -1,4 +1,4 @@
-"""Upgrades a cluster by upgrading.md and the rolling restart of operations.md, and restores its backups into new clusters."""
+"""Upgrades a cluster by the changelog and the rolling restart of operations.md, and restores its backups into new clusters."""
 
 from __future__ import annotations
 

@@ -14,7 +14,7 @@ rows! {
     Int "ottla.batch.decompressed.max.bytes" = "134217728", AtLeast(1048576), Medium ReadOnly hidden,
         "Maximum size of a record batch after decompression.";
     Boolean "ottla.fast.failover.enable" = "true", Unchecked, High ReadOnly hidden,
-        "Whether a silent node, a stalled follower or a hanging disk is taken out of service after about 1.5 s. A timeout that is set explicitly applies instead; `false` leaves only Apache Kafka's timeouts.";
+        "Whether a silent node, a stalled follower or a hanging disk is taken out of service after about 1.4 s. A timeout that is set explicitly applies instead; `false` leaves only Apache Kafka's timeouts.";
     Int "ottla.broker.disconnect.grace.ms" = "500", AtLeast(-1), Medium ReadOnly hidden,
         "Time that an Ottla broker has to reconnect to the controller before it is fenced, or a tenth of it if the broker's listener is unreachable too. -1 waits for `broker.session.timeout.ms`, which always applies to Apache Kafka brokers.";
     Long "ottla.queued.max.response.bytes" = "-1", Unchecked, Medium ReadOnly hidden,

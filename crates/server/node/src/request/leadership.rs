@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The time without new metadata and without a follower's fetch after which a coordinator may have been replaced. It is just below
-/// the 1.5 s after which a fast failover begins.
+/// the 1.4 s after which a fast failover begins.
 const SILENCE: Duration = Duration::from_millis(1400);
 
 /// The longest wait for the followers. A coordinator's writes wait as long by default.
