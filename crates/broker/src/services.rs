@@ -3,6 +3,8 @@
 //! Each is a client of the cluster with the node's credentials. It runs on a [`ServiceThread`], needs no HTTP port, and is
 //! idle until the node serves clients.
 
+#[cfg(any(feature = "delivery", feature = "linking"))]
+mod as_node;
 #[cfg(feature = "backup")]
 mod backup;
 mod backup_settings;

@@ -54,32 +54,6 @@ pub(crate) fn of_node(shared: &Shared) -> Result<Connector, String> {
     })
 }
 
-/// Runs `service` with a client [of the node](of_node), until it ends or the node's certificates change.
-#[cfg(any(feature = "delivery", feature = "linking"))]
-pub(crate) async fn serve_as_node<F: Future<Output = ()>>(
-    shared: &Arc<Shared>,
-    service: impl FnOnce(Connector) -> F,
-) -> Result<(), String> {
-    /// The time between two looks at the certificates.
-    const INTERVAL: std::time::Duration = std::time::Duration::from_secs(1);
-    let (cached, listener) = (
-        PerCertificate::default(),
-        &shared.config.listeners.inter_broker,
-    );
-    let connect = || cached.get(shared, listener, |it| of_node(it).map(Arc::new));
-    let connector = connect().await?;
-    let changed = async {
-        while Arc::ptr_eq(&connect().await?, &connector) {
-            tokio::time::sleep(INTERVAL).await;
-        }
-        Ok(())
-    };
-    tokio::select! {
-        outcome = changed => outcome,
-        () = service((*connector).clone()) => Ok(()),
-    }
-}
-
 /// A client of the controllers' `listener`, with the node's key and login.
 pub(crate) fn for_controllers(
     shared: &Shared,

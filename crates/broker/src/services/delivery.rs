@@ -19,8 +19,9 @@ use parking_lot::Mutex;
 use tracing::warn;
 
 use self::host::NodeHost;
+use super::as_node::serve_as_node;
 use crate::{
-    admin::{Shared, clients},
+    admin::Shared,
     threads::{
         dispatch::Dispatch,
         service_thread::{ServiceThread, Stop},
@@ -54,12 +55,11 @@ fn run(shared: &Arc<Shared>, service: &Service, reporter: &Reporter, stop: &Stop
     let mut pause = IDLE_INTERVAL;
     while !stop.is_requested_within(std::mem::replace(&mut pause, IDLE_INTERVAL)) {
         *reporter.failure.lock() = None;
-        let serve = || clients::serve_as_node(shared, |connector| service.run(connector));
         if service.is_needed()
-            && let Err(reason) = stop.run(Box::pin(serve()))
+            && let Err(reason) = serve_as_node(shared, stop, |it| service.run(it))
         {
             warn!("Delayed delivery cannot run on this broker: {reason}");
-            *reporter.failure.lock() = Some(reason);
+            *reporter.failure.lock() = Some(reason.to_string());
             pause = RETRY_INTERVAL;
         }
     }

@@ -17,8 +17,9 @@ use ottla_node::{MirrorReporter, Resource};
 use ottla_types::cluster_mirror::{MirrorState, STATE, STATE_TOPIC};
 
 use self::host::NodeHost;
+use super::as_node::serve_as_node;
 use crate::{
-    admin::{Shared, clients},
+    admin::Shared,
     threads::{
         dispatch::Dispatch,
         service_thread::{ServiceThread, Stop},
@@ -61,11 +62,9 @@ fn run(shared: &Arc<Shared>, service: &Service, stop: &Stop) {
     let mut pause = IDLE_INTERVAL;
     while !stop.is_requested_within(std::mem::replace(&mut pause, IDLE_INTERVAL)) {
         if is_needed()
-            && let Err(reason) = stop.run(Box::pin(clients::serve_as_node(shared, |it| {
-                service.run(it)
-            })))
+            && let Err(reason) = serve_as_node(shared, stop, |it| service.run(it))
         {
-            service.set_problem(Some(reason));
+            service.set_problem(Some(reason.to_string()));
             pause = RETRY_INTERVAL;
         }
     }
