@@ -123,6 +123,18 @@ pub struct TopicConfig {
 }
 
 impl TopicConfig {
+    /// The uncompressed size of the largest batch that the topic is sure to accept from a waiting topic.
+    #[must_use]
+    pub fn max_delivered_bytes(&self) -> usize {
+        let limit = self.max_message_bytes.min(self.segment_bytes);
+        let limit = match self.compression {
+            CompressionPolicy::Producer | CompressionPolicy::Uncompressed => limit,
+            // No codec enlarges its input by more than snappy's sixth, and its own header.
+            _ => (limit - 64) / 7 * 6,
+        };
+        usize::try_from(limit.min(self.max_decompressed_message_bytes)).unwrap_or(0)
+    }
+
     /// The configuration of a topic with these overrides. Unknown keys have no effect.
     ///
     /// # Errors

@@ -11,6 +11,8 @@ pub use crate::extensions::{
 
 /// The prefix of [`LINK`] on a topic that was opened without its source. The time follows.
 pub const FAILOVER: &str = "failover@";
+/// The value of [`LINK`] on a restored waiting topic, which takes over when it is resumed.
+pub const RESTORED: &str = "failover@restore";
 
 /// The writers that a topic accepts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

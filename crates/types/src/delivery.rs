@@ -236,6 +236,13 @@ impl Time {
     }
 }
 
+/// Whether a header's `name` has [`PREFIX`] or a likely misspelling, such as `ottla.delivery.` or `Ottla-Deliver-`.
+fn resembles_prefix(name: &[u8]) -> bool {
+    let stem = PREFIX.trim_end_matches('.').as_bytes();
+    let is_alike = |(own, given): (&u8, &u8)| *own == b'.' || own.eq_ignore_ascii_case(given);
+    name.len() >= stem.len() && stem.iter().zip(name).all(is_alike)
+}
+
 fn short_text(value: &[u8]) -> Option<&str> {
     let text = str::from_utf8(value).ok()?;
     (text.len() <= MAX_TIME_BYTES).then(|| text.trim())
@@ -251,8 +258,7 @@ impl<'a> Label<'a> {
     pub fn read(headers: impl IntoIterator<Item = (&'a [u8], Option<&'a [u8]>)>) -> Self {
         let mut label = Self::default();
         for (name, value) in headers {
-            let start = name.get(..PREFIX.len()).unwrap_or_default();
-            if start.eq_ignore_ascii_case(PREFIX.as_bytes())
+            if resembles_prefix(name)
                 && let Err(mistake) = label.add(name, value.unwrap_or_default())
             {
                 label.mistake.get_or_insert(mistake);
@@ -336,7 +342,7 @@ impl Timing {
 /// The error of a time of delivery for an ordinary topic.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "The topic {0} does not hold records back. Write to a waiting topic, which this creates: `ottla topics create {0}.later --deliver-to {0}`"
+    "The topic {0} does not hold records back. Write to its waiting topic. If it has none, run `ottla topics create {0}-later --deliver-to {0}`."
 )]
 pub struct NotWaiting(String);
 

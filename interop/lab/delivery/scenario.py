@@ -145,7 +145,7 @@ class Drill:
         self._tool("produce", WAITING, "--header", "ottla.deliver.in:1ms", input="written-on-apache\n")
         expect("tomorrow" in self._tool("consume", WAITING, "--from-beginning", "--until-end").split(), "Apache Kafka has the waiting record")
         self._cluster.switch_to(self._ottla)
-        self._tool("topics", "set", WAITING, f"ottla.delivery.target={TARGET}")
+        self._tool("topics", "set", WAITING, f"ottla.delivery.target={TARGET}", "ottla.delivery.paused=false")
         process.wait_until(lambda: "written-on-apache" in self._committed(), PATIENCE_S, "the delivery continues", 1)
         self._await_waiting(1)
         expect(sorted(self._committed()) == sorted([*before, "written-on-apache"]), "no record is delivered again")

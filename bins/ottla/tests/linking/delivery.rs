@@ -43,13 +43,19 @@ fn await_delivered(side: &Side, words: &str) {
             .iter()
             .map(|it| it.split_once(':').unwrap().1)
             .eq(words.split(' '));
-        is_equal.then_some(()).ok_or(read.join(" "))
+        is_equal.then_some(()).ok_or_else(|| read.join(" "))
     });
 }
 
 #[test]
 fn after_a_promote_only_the_copy_delivers() {
     let (source, target) = linked();
+    for topic in [TOPIC, "later"] {
+        target.refuses(
+            &format!("--promote --topics {topic} --execute"),
+            "promote both topics together",
+        );
+    }
     target.mirrors("--promote --execute");
     for side in [&source, &target] {
         side.tool("topics --set --topic later --config ottla.delivery.delay.ms=0");

@@ -91,10 +91,8 @@ impl<'a> Pair<'a> {
 
 #[test]
 fn the_commands_of_the_guide_print_what_it_shows() {
-    let (cluster, page) = (
-        Cluster::start(1),
-        include_str!("../../../../docs/guide/delayed-delivery.md"),
-    );
+    let cluster = Cluster::start(1);
+    let page = include_str!("../../../../docs/guide/delayed-delivery.md");
     assert!(page.split_whitespace().count() < 500);
     cluster
         .run("topics create jobs --bootstrap-server {B}")
@@ -111,7 +109,7 @@ fn the_commands_of_the_guide_print_what_it_shows() {
             let is_shown = ran.code == Some(0) && matches(&shown, &ran.out);
             is_shown
                 .then_some(())
-                .ok_or(format!("$ {line}\n{}", ran.out))
+                .ok_or_else(|| format!("$ {line}\n{}", ran.out))
         };
         match line.contains("describe") {
             true => wait::retry(attempt),
@@ -165,7 +163,25 @@ fn records_are_delivered_by_their_times_and_survive_a_kill_and_the_trim() {
     pair.produce("--key a --deliver-id x --deliver-in 1ms", "today")
         .ok();
     pair.await_delivered("first second third today");
+    let headers = pair.run("consume jobs --from-beginning --until-end --format %h");
+    assert!(!headers.ok().contains("deliver.id"));
     pair.await_status(r#"{"waiting": 0, "nextDueMs": null}"#);
+}
+
+#[test]
+fn the_tool_cancels_a_record_in_whichever_partition_it_waits() {
+    let cluster = Cluster::start(1);
+    let pair = Pair::create(&cluster, 3);
+    for partition in 0..3 {
+        let options = format!("--key k --deliver-id x --deliver-in 1d --partition {partition}");
+        pair.produce(&options, "v").ok();
+    }
+    pair.await_status(r#"{"waiting": 3}"#);
+    pair.run("topics set later ottla.partitioner=consistent")
+        .ok();
+    pair.await_text("topics describe later", "consistent");
+    pair.produce("--key k --cancel x", "").ok();
+    pair.await_status(r#"{"waiting": 0}"#);
 }
 
 #[test]
@@ -180,6 +196,8 @@ fn wrong_times_and_settings_are_refused() {
         ("--header ottla.deliver.in:30", "is not a delay"),
         ("--header ottla.deliver.at:1800000000", "is not a time"),
         ("--header ottla.deliver.after:1s", "cannot set the header"),
+        ("--header ottla.delivery.in:1s", "cannot set the header"),
+        ("--header Ottla-Deliver-In:1s", "cannot set the header"),
         (
             "--header ottla.deliver.position:1 --command-property client.id=other",
             "cannot set the header",
@@ -198,7 +216,12 @@ fn wrong_times_and_settings_are_refused() {
         "--key k --deliver-in 1s --compression-codec gzip",
         &"v".repeat(900),
     );
-    assert_refused(&large, "accepts only 1000");
+    assert_refused(&large, "accept only 1000");
+    pair.run("topics set jobs compression.type=gzip").ok();
+    pair.await_text("topics describe jobs", "compression.type=gzip");
+    let large = pair.produce("--key k --deliver-in 1s", &"v".repeat(700));
+    assert_refused(&large, "accept only 798");
+    pair.run("topics create plain --partitions 2").ok();
     pair.await_status(r#"{"waiting": 0}"#);
     for (line, reason) in [
         ("produce jobs --deliver-in 1s", "does not hold records back"),
@@ -231,6 +254,10 @@ fn wrong_times_and_settings_are_refused() {
         (
             "topics set jobs ottla.delivery.target=later",
             "it is the target of later",
+        ),
+        (
+            "topics set plain ottla.delivery.target=jobs",
+            "and then delete them",
         ),
         ("topics set later retention.ms=1d", "needs retention.ms=-1"),
         (
@@ -265,7 +292,17 @@ fn either_topic_is_deleted_undeleted_and_grown_but_not_repartitioned_or_called_u
     pair.await_delivered("first");
     pair.pause(true);
     pair.produce("--deliver-in 0s", "second").ok();
-    pair.run("topics delete later").ok();
+    pair.await_status(r#"{"waiting": 1}"#);
+    pair.await_text(
+        "topics trim later --offset latest",
+        "wait for their delivery (1)",
+    );
+    let deleted = pair.run("topics delete later");
+    assert!(
+        deleted.err.contains("wait for their delivery (1)"),
+        "{}",
+        deleted.err
+    );
     pair.run("topics undelete later --execute").ok();
     pair.pause(false);
     pair.await_delivered("first second");
@@ -350,10 +387,8 @@ fn a_record_that_the_target_no_longer_accepts_is_named_and_loses_nothing() {
 #[test]
 fn the_targets_schemas_are_checked_when_a_record_is_written_and_not_when_it_is_due() {
     let cluster = Cluster::start(1);
-    let (pair, registry) = (
-        Pair::create(&cluster, 1),
-        format!("--schema-registry {}", cluster.registry()),
-    );
+    let pair = Pair::create(&cluster, 1);
+    let registry = format!("--schema-registry {}", cluster.registry());
     pair.pause(true);
     pair.produce("--deliver-in 0s", "unchecked").ok();
     cluster
@@ -399,7 +434,7 @@ fn a_target_needs_write_on_it_and_read_on_the_waiting_topic() {
     };
     let lines = [
         "topics create a.later --deliver-to jobs",
-        "topics set a.plain ottla.delivery.target=jobs",
+        "topics set a.plain ottla.delivery.target=jobs ottla.delivery.paused=false",
     ];
     let assert_all_refused = || {
         lines
@@ -412,6 +447,21 @@ fn a_target_needs_write_on_it_and_read_on_the_waiting_topic() {
     acl("add", "Read", "a.later --topic a.plain");
     assert_all_refused();
     acl("add", "Write", "jobs");
+    let validate = |is_on: bool| {
+        let setting = format!("confluent.value.schema.validation={is_on}");
+        secured
+            .run("admin", &format!("topics set jobs {setting}"))
+            .ok();
+        wait::until(&setting, || {
+            secured
+                .run("admin", "topics describe jobs")
+                .ok()
+                .contains(&setting)
+        });
+    };
+    validate(true);
+    assert_refused(&secured.run("a", lines[1]), "AlterConfigs on jobs");
+    validate(false);
     lines.iter().for_each(|it| drop(secured.run("a", it).ok()));
 
     // The id of the service grants nothing.
@@ -453,7 +503,7 @@ fn a_cluster_file_creates_a_waiting_topic_with_its_target() {
         pair.run(&format!("apply file.yaml {options}"))
     };
     let file = "topics:
-  existing: {config: {ottla.delivery.target: work}}
+  existing: {config: {ottla.delivery.target: work, ottla.delivery.paused: false}}
   later: {config: {ottla.delivery.target: work, ottla.delivery.delay.ms: 1ms}}
   work: {partitions: 3}
 ";
@@ -465,7 +515,13 @@ fn a_cluster_file_creates_a_waiting_topic_with_its_target() {
         &apply(&file.replace("work, ", "wrok, "), ""),
         "does not exist",
     );
+    let unconfirmed = file.replace(", ottla.delivery.paused: false", "");
+    assert_refused(&apply(&unconfirmed, ""), "and then delete them");
     apply(file, "--execute").ok();
+    assert_refused(
+        &apply(&file.replace("1ms", "0"), "--execute"),
+        "--accept-loss",
+    );
     assert_eq!(apply(file, "--check").code, Some(0));
     assert_eq!(apply(&pair.run("export").ok(), "--check").code, Some(0));
     pair.produce("", "v").ok();
@@ -517,7 +573,8 @@ fn a_mirrors_copy_is_inactive_and_continues_from_the_copied_position() {
         "{described}"
     );
     mirror.stop();
-    copy.run("topics set later ottla.delivery.target=jobs").ok();
+    copy.run("topics set later ottla.delivery.target=jobs ottla.delivery.paused=false")
+        .ok();
     copy.await_delivered("first second overdue");
     copy.await_status(r#"{"waiting": 1, "possibleRepeats": 1}"#);
 }

@@ -3,6 +3,7 @@
 //! - D1 A waiting topic has settings of its own that turn retention off, so that Apache Kafka keeps its records too.
 //! - D2 A topic begins to deliver only if its target fits. A paused topic and a link's copy may precede their target.
 //! - D3 While a topic delivers, the numbers of partitions on both sides can only become equal.
+//! - D4 An existing topic gets a target only with an explicit [`PAUSED`], since exchanged names would move a topic's records.
 
 use ottla_types::{
     ErrorCode,
@@ -93,7 +94,7 @@ impl Controller {
         self.apply_rules(name, next, changed)
     }
 
-    /// Checks a topic that gets a target, or is resumed (D2).
+    /// Checks a topic that gets a target, or is resumed (D2, D4).
     fn check_pair(
         &self,
         name: &str,
@@ -113,6 +114,13 @@ impl Controller {
         if is_new && let Some(other) = targets(&self.image).get(name).and_then(|it| it.first()) {
             return refuse(format!(
                 "{name} cannot be a waiting topic, since it is the target of {other}."
+            ));
+        }
+        let is_converted = is_new && self.image.topics().by_name(name).is_some();
+        if is_converted && value(PAUSED).is_none() && !is_copy(value(cluster_mirror::STATE)) {
+            return refuse(format!(
+                "The existing topic {name} would deliver all its records to {target}, and then delete them. If you mean that, \
+                 also set {PAUSED}=false."
             ));
         }
         if is_paused(value(PAUSED)) || is_copy(value(cluster_mirror::STATE)) {
@@ -204,7 +212,7 @@ impl Controller {
             return refuse(format!(
                 "{name} needs as many partitions as {other}, since a delivered record keeps its partition. To grow both, first run \
                  `ottla topics set {waiting} {PAUSED}=true`, and set it to false afterwards. Keys then move to other partitions, \
-                 so records that wait by then can no longer be replaced or cancelled by their key."
+                 so records that wait by then can no longer be replaced by their key."
             ));
         }
         Ok(())

@@ -6,16 +6,17 @@ use ottla_types::{Mono, Now, Saturate};
 use tracing::warn;
 
 /// A larger step of the wall clock is a jump. NTP corrects smaller errors gradually.
-const JUMP_MS: i64 = 128;
+const JUMP_MS: u64 = 128;
 /// The time for which a jump ahead must last before it counts.
 const PROBATION: Duration = Duration::from_secs(60);
 
 /// A delivery cannot be undone, so a jump ahead is ignored at first. A jump back counts at once, and only delays records.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
-    /// The difference of the wall clock and the monotonic one that counts now, and the largest that has ever counted.
-    trusted: Option<(i64, i64)>,
-    jumped_at: Option<Mono>,
+    /// The difference of the wall clock and the monotonic one that has last proved stable.
+    trusted: Option<i64>,
+    /// Another difference, and the time since which the clocks have it.
+    jump: Option<(i64, Mono)>,
 }
 
 impl Clock {
@@ -24,19 +25,23 @@ impl Clock {
         let uptime: u64 = now.mono.since(Mono(0)).as_millis().saturate();
         let uptime: i64 = uptime.saturate();
         let difference = now.wall.0.saturating_sub(uptime);
-        let (current, largest) = self.trusted.unwrap_or((difference, difference));
-        if difference > largest.saturating_add(JUMP_MS) {
-            let jumped_at = *self.jumped_at.get_or_insert(now.mono);
-            if now.mono.since(jumped_at) < PROBATION {
-                return uptime.saturating_add(current);
+        let is_near = |other: i64| difference.abs_diff(other) <= JUMP_MS;
+        let trusted = *self.trusted.get_or_insert(difference);
+        if !is_near(trusted) {
+            self.jump.take_if(|(other, _)| !is_near(*other));
+            let (_, since) = *self.jump.get_or_insert((difference, now.mono));
+            if now.mono.since(since) < PROBATION {
+                return now.wall.0.min(uptime.saturating_add(trusted));
             }
-            let step = ottla_types::text::duration(difference.saturating_sub(current));
-            warn!(
-                "The clock has jumped ahead by {step}, and has stayed there. Delayed delivery now follows it."
-            );
+            if difference > trusted {
+                let step = ottla_types::text::duration(difference.saturating_sub(trusted));
+                warn!(
+                    "The clock has jumped ahead by {step}, and has stayed there. Delayed delivery now follows it."
+                );
+            }
         }
-        self.jumped_at = None;
-        self.trusted = Some((difference, largest.max(difference)));
+        self.jump = None;
+        self.trusted = Some(difference);
         now.wall.0
     }
 }
@@ -60,6 +65,14 @@ mod tests {
             (5000, 900_000, 505_000),
             (64_000, 959_000, 564_000),
             (65_000, 960_000, 960_000),
+            // A small jump does not shorten the wait for a large one.
+            (66_000, 961_200, 961_000),
+            (125_000, 5_000_000, 1_020_000),
+            (127_000, 5_002_000, 1_022_000),
+            // After a lasting jump back, the earlier time is a new jump.
+            (128_000, 100_000, 100_000),
+            (188_000, 160_000, 160_000),
+            (189_000, 1_084_000, 161_000),
         ] {
             let now = Now {
                 mono: Mono::from_ms(uptime),

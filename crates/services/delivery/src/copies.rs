@@ -6,7 +6,7 @@ use ottla_client::{
 };
 use ottla_records::{BatchBuilder, Compression, Header, RecordDraft};
 use ottla_types::{
-    delivery::{AT, IN, REPEAT, WRITTEN},
+    delivery::{AT, ID, IN, REPEAT, WRITTEN},
     text::utc_millis,
 };
 
@@ -33,10 +33,11 @@ struct Copied {
 
 impl Copied {
     fn of(found: &Found<'_>) -> Self {
+        // With its id, a record that a consumer sends to a retry topic could replace another one there.
         // A time that no broker has checked may be malformed, and stays for the consumer to see.
         let dropped: &[&str] = match found.label().mistake {
-            None => &[WRITTEN, REPEAT, AT, IN],
-            Some(_) => &[WRITTEN, REPEAT],
+            None => &[WRITTEN, REPEAT, ID, AT, IN],
+            Some(_) => &[WRITTEN, REPEAT, ID],
         };
         let record = &found.record;
         let kept =
@@ -100,7 +101,9 @@ pub(crate) fn build(
         let may_repeat = round.position.takeover.is_some_and(|it| it.doubts(*key));
         copy.append_to(&mut builder, &written.1, may_repeat, now_ms);
     }
-    batches.push(prepare(builder, codec)?);
+    if builder.records_count() > 0 {
+        batches.push(prepare(builder, codec)?);
+    }
     Ok(batches)
 }
 
@@ -123,10 +126,8 @@ fn collect(replica: &dyn Replica, round: &Round) -> Result<(Vec<Option<Copied>>,
         places.map(|(place, (key, entry))| (key.offset, place, entry.bytes as usize)),
     );
     wanted.sort_unstable();
-    let (mut copies, mut codec) = (
-        Vec::from_iter(wanted.iter().map(|_| None)),
-        Compression::None,
-    );
+    let mut copies = Vec::from_iter(wanted.iter().map(|_| None));
+    let mut codec = Compression::None;
     let mut left = &wanted[..];
     while let Some(&(offset, _, bytes)) = left.first() {
         let near = left

@@ -27,7 +27,7 @@ pub trait Replica: fmt::Debug + Send + Sync {
     /// The present settings. `None` if the epoch is over, or the topic has no target any more.
     fn terms(&self) -> Option<Terms>;
 
-    /// The size of the largest batch that the target accepts.
+    /// The uncompressed size of the largest batch that the target is sure to accept.
     fn max_batch_bytes(&self) -> usize;
 
     /// The offsets of the log.
@@ -72,6 +72,8 @@ pub struct Terms {
     pub obstacle: Option<String>,
     /// The time at which the topic, a link's copy, was opened without its source.
     pub failover_ms: Option<i64>,
+    /// Whether the topic is such a copy, or comes from a backup.
+    pub is_failover: bool,
 }
 
 /// The offsets of a log, in ascending order.

@@ -9,6 +9,8 @@
 //! - V2 A record is delivered only after all records that were acknowledged before its due time have been read.
 //! - V3 A transaction commits only if its position is in this broker's log, so an outdated leader delivers nothing.
 //! - V4 The memory is bounded for any number of waiting records.
+//! - V5 A partition with records has a position, even before its first delivery, and keeps the last one. A copy therefore
+//!   knows that it is one, and which fixed delay its records were written for.
 
 mod clock;
 mod copies;

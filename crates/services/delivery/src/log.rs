@@ -32,6 +32,13 @@ impl<'a> Found<'a> {
         Label::read(self.record.headers.map(|it| (it.key, it.value)))
     }
 
+    /// Whether a broker has written the record. A topic that got its target later may have others with the same header.
+    pub(crate) fn is_position(&self, label: &Label<'_>) -> bool {
+        label.is_position
+            && self.record.key.is_none()
+            && self.record.value.is_some_and(Position::has_version)
+    }
+
     pub(crate) fn is_marker(&self) -> bool {
         matches!(self.batch, AnyBatch::V2(batch) if batch.is_control())
     }
@@ -133,7 +140,7 @@ pub(crate) fn last_stored(replica: &dyn Replica, offsets: Range<i64>) -> Result<
                     let marker = marker.and_then(|(key, value)| EndTxnMarker::parse(key, value));
                     (open.remove(&batch.producer_id()))
                         .filter(|_| marker.is_some_and(|it| it.committed))
-                } else if record.key.is_none() && found.label().is_position {
+                } else if found.is_position(&found.label()) {
                     let stored = Stored {
                         offset: found.offset(),
                         value: record.value.unwrap_or_default().to_vec(),

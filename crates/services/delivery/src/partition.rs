@@ -51,7 +51,6 @@ pub(crate) struct Task {
     writer: Option<(Writer, Mono)>,
     /// Whether a former leader may have left its transaction open.
     must_fence: bool,
-    was_paused: bool,
     /// The most records in the next round. After a refusal it grows from 1, which finds the refused record.
     round_records: usize,
     trim_at: Mono,
@@ -73,7 +72,6 @@ impl Task {
             schedule: None,
             fresh_until: Mono(0),
             writer: None,
-            was_paused: false,
             round_records: MAX_ROUND_RECORDS,
             trim_at: Mono(0),
         }
@@ -83,7 +81,6 @@ impl Task {
         let mut backoff = FIRST_PAUSE;
         while let Some(terms) = self.replica.terms() {
             self.progress.lock().mode = terms.mode;
-            self.was_paused |= terms.mode == Mode::Paused;
             let pause = match Box::pin(self.step(&terms)).await {
                 Ok(pause) => {
                     backoff = FIRST_PAUSE;
@@ -145,7 +142,10 @@ impl Task {
         // The time is read before the log (V2).
         let (began, now_ms) = (self.shared.mono(), self.shared.now_ms());
         let extent = self.replica.extent()?;
-        let schedule = self.read(terms, extent).await?;
+        self.progress.lock().reading_since_ms = Some(now_ms);
+        let schedule = self.read(terms, extent).await;
+        self.progress.lock().reading_since_ms = None;
+        let schedule = schedule?;
         if terms.mode != Mode::Active {
             self.close_writer().await;
             return Ok(INACTIVE_POLL);
@@ -153,26 +153,24 @@ impl Task {
         if let Some(obstacle) = &terms.obstacle {
             return Err(Failure::new(obstacle));
         }
-        let was_paused = std::mem::take(&mut self.was_paused);
-        schedule
-            .lock()
-            .activate(terms, was_paused, now_ms, extent.end);
+        schedule.lock().activate(terms, now_ms, extent.end);
         let next_due_ms = schedule.lock().waiting().next_due_ms;
         let wait_ms = next_due_ms.map_or(i64::MAX, |it| it.saturating_sub(now_ms));
-        if (wait_ms <= LEAD_MS || self.must_fence) && !self.prepare_writer(&schedule, terms).await?
-        {
+        let has_work = wait_ms <= 0 || schedule.lock().needs_position();
+        let needs_writer = has_work || wait_ms <= LEAD_MS || self.must_fence;
+        if needs_writer && !self.prepare_writer(&schedule, terms).await? {
             return Ok(Duration::ZERO);
         }
         self.writer
-            .take_if(|(_, used)| began.since(*used) > IDLE && wait_ms > LEAD_MS);
+            .take_if(|(_, used)| began.since(*used) > IDLE && !needs_writer);
         let mut pause = POLL.min(Duration::from_millis(wait_ms.max(1).saturate()));
-        if wait_ms <= 0 {
+        if has_work {
             self.deliver_due(&schedule, terms, now_ms).await?;
             pause = ROUND_INTERVAL.saturating_sub(self.shared.mono().since(began));
         }
         if began >= self.trim_at {
             self.trim_at = began + TRIM_INTERVAL;
-            let first = schedule.lock().update_first();
+            let first = schedule.lock().needed_from();
             if first > extent.start {
                 self.with_log(move |replica| replica.trim(first, now_ms))
                     .await?;
@@ -231,12 +229,11 @@ impl Task {
         {
             return Ok(true);
         }
-        let (identity, timeout) = (
-            self.replica.identity(),
-            self.shared.host.max_transaction_timeout(),
-        );
-        let writer = Writer::open(&self.connector, identity, target, timeout).await?;
-        (self.writer, self.must_fence) = (Some((writer, self.shared.mono())), false);
+        let timeout = self.shared.host.max_transaction_timeout();
+        let writer =
+            Writer::open(&self.connector, self.replica.identity(), target, timeout).await?;
+        self.writer = Some((writer, self.shared.mono()));
+        self.must_fence = false;
         let held = Arc::clone(schedule);
         self.with_log(move |replica| held.lock().confirm(replica))
             .await
@@ -270,7 +267,9 @@ impl Task {
             Ok((copies::build(replica, &round, now_ms)?, round))
         };
         let (batches, round) = self.with_log(build).await?;
-        if let Err(failure) = self.writer()?.write_copies(batches).await {
+        if !batches.is_empty()
+            && let Err(failure) = self.writer()?.write_copies(batches).await
+        {
             return Err(self.explain(&round, &failure));
         }
         self.writer()?.commit().await?;
@@ -295,12 +294,24 @@ impl Task {
         let cause = cause.trim_end_matches('.');
         let records = &round.records[..];
         match (is_refusal(failure), records) {
-            (true, [(key, _)]) => failure.reworded(format!(
-                "{target} refuses the record at offset {}, which was due at {}: {cause}. Change the target so that it accepts \
-                 the record, or cancel the record by its header {ID}.",
-                key.offset,
-                utc(key.due)
-            )),
+            (true, [(key, entry)]) => {
+                let waiting = &self.replica.identity().partition;
+                let removal = match entry.id {
+                    Some(_) => format!("cancel the record by its header {ID}"),
+                    None => format!(
+                        "delete it and all records before it with `ottla topics trim {} --partitions {} --offset {}`",
+                        waiting.topic,
+                        waiting.partition.0,
+                        key.offset + 1
+                    ),
+                };
+                failure.reworded(format!(
+                    "{target} refuses the record at offset {}, which was due at {}: {cause}. Change the target so that it accepts \
+                     the record, or {removal}.",
+                    key.offset,
+                    utc(key.due)
+                ))
+            }
             (is_refused, _) => {
                 if is_refused {
                     self.round_records = 1;

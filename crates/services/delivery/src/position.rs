@@ -94,6 +94,11 @@ struct Versioned {
 }
 
 impl Position {
+    /// Whether `value` is a position of any version.
+    pub(crate) fn has_version(value: &[u8]) -> bool {
+        serde_json::from_slice::<Versioned>(value).is_ok()
+    }
+
     /// Reads the value of the record at `offset`.
     pub(crate) fn decode(value: &[u8], offset: i64) -> Result<Self, Failure> {
         let action = format_args!("read the position at offset {offset}");

@@ -28,6 +28,16 @@ pub(crate) struct Round {
     pub(crate) position: Position,
 }
 
+/// The topic that has written a position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Origin {
+    Own,
+    /// The original of a link's copy or of a restored topic, which has the same offsets.
+    Copied,
+    /// The original of a mirror's copy, which has other offsets.
+    Translated,
+}
+
 /// The findings about the records that are not stable yet.
 #[derive(Clone, Copy, Debug, Default)]
 struct Unstable {
@@ -39,17 +49,26 @@ struct Unstable {
     due: Option<i64>,
 }
 
+/// The result of the earlier passes over the log: no record before the offset `end` with a key below `key` waits.
+///
+/// Each pass begins above it. Otherwise, records that are cancelled later in the log would fill the window in every pass.
+#[derive(Clone, Copy, Debug)]
+struct Floor {
+    end: i64,
+    key: Key,
+}
+
 #[derive(Debug)]
 pub(crate) struct Schedule {
     position: Position,
     /// The offset of the record with `position`.
     stored_at: Option<i64>,
-    /// Whether the position is from another topic, and whether that has other offsets.
-    is_foreign: bool,
-    is_translated: bool,
+    /// The relation of the stored position to this topic.
+    origin: Origin,
     /// The topic's setting, and the delay that applies to records without a time.
     delays: (Option<i64>, i64),
     window: Window,
+    floor: Option<Floor>,
     /// No record before this offset waits.
     first: i64,
     /// The offset up to which the committed records are in `window`.
@@ -67,20 +86,24 @@ impl Schedule {
         let read = stored.as_ref().map(|it| it.position(replica, extent.start));
         let (mut position, is_translated) = read.transpose()?.unwrap_or_default();
         let own = replica.identity().topic_id.to_string();
-        let is_foreign =
-            std::mem::replace(&mut position.topic, own) != position.topic && stored.is_some();
+        let origin = match (is_translated, stored.is_none() || position.topic == own) {
+            (true, _) => Origin::Translated,
+            (false, true) => Origin::Own,
+            (false, false) => Origin::Copied,
+        };
+        position.topic = own;
         // Apache Kafka erases the setting, but the records were written for it.
         let earlier = position.steps.last().map_or(0, |it| it.delay);
         let first = position.first.max(extent.start);
         Ok(Self {
             stored_at: stored.map(|it| it.offset),
-            is_foreign,
-            is_translated,
+            origin,
             delays: (
                 terms.delays.fixed_ms,
                 terms.delays.fixed_ms.unwrap_or(earlier),
             ),
             window: Window::default(),
+            floor: None,
             first,
             scanned: first,
             last: position.last,
@@ -100,12 +123,16 @@ impl Schedule {
 
     /// Whether [`scan`](Self::scan) has work before the records below `stable` are known.
     pub(crate) fn needs_scan(&self, stable: i64) -> bool {
-        self.scanned < stable || self.window.is_exhausted()
+        self.scanned < stable || self.window.exhausted_at().is_some()
     }
 
     /// Reads the next committed records. If the window is used up, it begins again at the first waiting one.
     pub(crate) fn scan(&mut self, replica: &dyn Replica, capacity: usize) -> Result<()> {
-        if self.window.is_exhausted() {
+        if let Some(key) = self.window.exhausted_at()
+            && self.floor.is_none_or(|it| it.end <= self.scanned)
+        {
+            let end = self.scanned;
+            self.floor = Some(Floor { end, key });
             self.scanned = self.update_first();
             self.window = Window::default();
         }
@@ -121,7 +148,7 @@ impl Schedule {
                     return Ok(());
                 }
                 let (label, offset, record) = (found.label(), found.offset(), &found.record);
-                if label.is_position && record.key.is_none() {
+                if found.is_position(&label) {
                     self.has_newer_position |= Some(offset) > self.stored_at;
                     return Ok(());
                 }
@@ -131,8 +158,10 @@ impl Schedule {
                 let id = found.id(&label);
                 id.iter().for_each(|it| self.window.remove(it));
                 let is_cancellation = id.is_some() && record.value.is_none();
-                if !is_cancellation && !self.position.covers(label.time, record.timestamp, offset) {
-                    let key = Key::of(label.time, record.timestamp, offset, self.delays.1);
+                let key = Key::of(label.time, record.timestamp, offset, self.delays.1);
+                let is_finished = self.floor.is_some_and(|it| offset < it.end && key < it.key)
+                    || self.position.covers(label.time, record.timestamp, offset);
+                if !is_cancellation && !is_finished {
                     let bytes = record.size_in_bytes.saturate();
                     self.window.add(key, Entry { bytes, id }, capacity);
                 }
@@ -156,7 +185,7 @@ impl Schedule {
             Isolation::ReadUncommitted,
             |found| {
                 let (label, record) = (found.label(), &found.record);
-                if found.is_marker() || label.is_position && record.key.is_none() {
+                if found.is_marker() || found.is_position(&label) {
                     return Ok(());
                 }
                 let replaced = found.id(&label).and_then(|it| self.window.key_of(&it));
@@ -179,10 +208,13 @@ impl Schedule {
     }
 
     /// Notes a takeover if the original of this copy may have delivered more than the position says. A promoted copy has
-    /// the final position of its original. A restored one `was_paused`.
-    pub(crate) fn activate(&mut self, terms: &Terms, was_paused: bool, now_ms: i64, end: i64) {
-        let is_uncertain = self.is_translated || self.is_foreign && was_paused;
-        (self.is_foreign, self.is_translated) = (false, false);
+    /// the final position of its original.
+    pub(crate) fn activate(&mut self, terms: &Terms, now_ms: i64, end: i64) {
+        let is_uncertain = match self.origin {
+            Origin::Own => false,
+            Origin::Copied => terms.is_failover,
+            Origin::Translated => true,
+        };
         let time = is_uncertain.then_some(now_ms).or(terms.failover_ms);
         if let Some(time) = time.filter(|it| Some(*it) > self.position.takeover.map(|it| it.time)) {
             self.position.takeover = Some(Takeover {
@@ -191,6 +223,20 @@ impl Schedule {
                 count: 0,
             });
         }
+    }
+
+    /// Whether a position must be stored even if no record is due (V5).
+    pub(crate) fn needs_position(&self) -> bool {
+        let Some(offset) = self.stored_at else {
+            return self.last.is_some();
+        };
+        let has_delay = self
+            .position
+            .steps
+            .last()
+            .is_some_and(|it| it.delay == self.delays.1);
+        // The record after the position is the marker of its transaction.
+        self.origin != Origin::Own || !has_delay || self.first > offset + 2
     }
 
     /// The next records that are due at `now_ms`. The log must have been read up to the end that it had at that time.
@@ -211,13 +257,14 @@ impl Schedule {
                 *key < bound && has_room
             });
         let records = Vec::from_iter(due);
-        if records.is_empty() || self.has_newer_position {
+        if records.is_empty() && !self.needs_position() || self.has_newer_position {
             return None;
         }
         let Key { due, offset } =
             (self.window.next_key(records.len())).map_or(bound, |it| it.min(bound));
         let mut position = self.position.clone();
-        (position.first, position.last) = (self.first, self.last);
+        position.first = self.first;
+        position.last = self.last;
         position.add(Step {
             end: self.scanned,
             due,
@@ -238,11 +285,17 @@ impl Schedule {
     /// Applies a round whose transaction has committed, with its position at `offset`.
     pub(crate) fn finish(&mut self, round: Round, offset: i64) {
         self.window.finish(round.records.len());
-        (self.position, self.stored_at) = (round.position, Some(offset));
+        self.position = round.position;
+        self.stored_at = Some(offset);
+        self.origin = Origin::Own;
     }
 
-    /// The offset before which no record waits.
-    pub(crate) fn update_first(&mut self) -> i64 {
+    /// The offset before which the log has neither a waiting record nor the last position (V5).
+    pub(crate) fn needed_from(&mut self) -> i64 {
+        self.update_first().min(self.stored_at.unwrap_or(0))
+    }
+
+    fn update_first(&mut self) -> i64 {
         self.first = self.window.first_offset().unwrap_or(self.scanned);
         self.first
     }

@@ -21,10 +21,12 @@ use crate::{Host, Identity, clock::Clock, partition::Task, schedule::Schedule};
 
 /// The time between two looks at the led partitions.
 const INTERVAL: Duration = Duration::from_millis(100);
-/// The waiting records that a broker keeps in memory, and the least for one partition. Each takes up to 130 bytes.
-const WINDOW_RECORDS: (usize, usize) = (300_000, 1000);
-/// The size of the records in a broker's open transactions, and the least for one partition.
-const ROUND_BYTES: (usize, usize) = (4 << 20, 64 << 10);
+/// The waiting records that a broker keeps in memory. Each takes up to 130 bytes.
+const WINDOW_RECORDS: usize = 300_000;
+const MIN_PARTITION_WINDOW_RECORDS: usize = 1000;
+/// The size of the records in a broker's open transactions.
+const ROUND_BYTES: usize = 4 << 20;
+const MIN_PARTITION_ROUND_BYTES: usize = 64 << 10;
 /// The most logs that are read at the same time.
 const READERS: usize = 4;
 /// The time after which a failure is reported that usually ends by itself, such as one during a failover.
@@ -62,6 +64,8 @@ pub(crate) struct Shared {
 pub(crate) struct Progress {
     pub(crate) mode: Mode,
     pub(crate) problem: Option<Problem>,
+    /// The time at which the task began to read the log, while it does so.
+    pub(crate) reading_since_ms: Option<i64>,
     waiting: Option<Waiting>,
     /// The offset of the first record that is not stable, and the earliest due time of the records that wait for it.
     held_back: Option<(i64, i64)>,
@@ -181,15 +185,15 @@ impl Shared {
     }
 
     pub(crate) fn window_capacity(&self) -> usize {
-        self.share(WINDOW_RECORDS)
+        self.share(WINDOW_RECORDS).max(MIN_PARTITION_WINDOW_RECORDS)
     }
 
     pub(crate) fn round_bytes(&self) -> usize {
-        self.share(ROUND_BYTES)
+        self.share(ROUND_BYTES).max(MIN_PARTITION_ROUND_BYTES)
     }
 
-    fn share(&self, (total, least): (usize, usize)) -> usize {
-        least.max(total / self.led.load(Ordering::Relaxed))
+    fn share(&self, total: usize) -> usize {
+        total / self.led.load(Ordering::Relaxed)
     }
 }
 
@@ -225,6 +229,11 @@ impl Progress {
             (Some(problem), _) if problem.is_reported => Some(problem.text.clone()),
             (_, Some((offset, _))) if held_ms >= STALLED_MS => Some(format!(
                 "Due records wait for the open transaction at offset {offset}. `ottla transactions list` shows its producer."
+            )),
+            _ if late(self.reading_since_ms) >= STALLED_MS => Some(format!(
+                "The leader has been reading the partition for {}, and delivers nothing meanwhile. Long and short delays in \
+                 one waiting topic make its log long.",
+                duration(late(self.reading_since_ms))
             )),
             _ if late_ms >= STALLED_MS => Some(format!(
                 "The delivery is {} behind the due times. If it does not catch up, check the brokers' load and disks.",

@@ -105,9 +105,10 @@ impl Window {
         next.or_else(|| Some(self.rest?.horizon))
     }
 
-    /// Whether records wait, but none of them is in the window.
-    pub(crate) fn is_exhausted(&self) -> bool {
-        self.entries.is_empty() && self.rest.is_some()
+    /// A key that no waiting record is below, if records may wait, but none of them is in the window.
+    pub(crate) fn exhausted_at(&self) -> Option<Key> {
+        let rest = self.rest.filter(|_| self.entries.is_empty())?;
+        Some(rest.horizon)
     }
 
     /// The lowest offset of a record that may wait. The time is linear in the size of the window.

@@ -57,8 +57,7 @@ fn of_topic(reports: &[Report], problems: &mut Vec<Problem>) {
     }
     if status.mode == Mode::Paused {
         let text = format!(
-            "The delivery of {topic} is paused. If the topic was restored, its original may have delivered the overdue \
-             records. To deliver them here, run `ottla topics set {topic} {PAUSED}=false`."
+            "The delivery of {topic} is paused. To resume it, run `ottla topics set {topic} {PAUSED}=false`."
         );
         add(Severity::Notice, "delayed delivery is paused", text);
     }

@@ -151,6 +151,7 @@ impl Replica for Led {
         let topic = image.topics().by_id(self.identity.topic_id)?;
         let delays = delivery::delays(&image, &topic.name)?;
         let link = image.configs().value(ConfigKind::TOPIC, &topic.name, LINK);
+        let failover = link.and_then(|it| it.strip_prefix(FAILOVER));
         Some(Terms {
             mode: if config.access().admit(Writer::Producer, |_| false).is_err() {
                 Mode::Closed
@@ -165,7 +166,8 @@ impl Replica for Led {
                 topic.partitions.len(),
                 &delays.target,
             ),
-            failover_ms: link.and_then(|it| it.strip_prefix(FAILOVER)?.parse().ok()),
+            failover_ms: failover.and_then(|it| it.parse().ok()),
+            is_failover: failover.is_some(),
             delays,
         })
     }
@@ -176,9 +178,7 @@ impl Replica for Led {
         let own = target.and_then(|it| image.configs().topic(&it).cloned());
         // A target with an invalid setting gets each record alone.
         TopicConfig::resolve(&node.config(), own.as_deref().unwrap_or(&ConfigMap::new()))
-            .map_or(0, |it| {
-                it.max_message_bytes.min(it.segment_bytes).saturate()
-            })
+            .map_or(0, |it| it.max_delivered_bytes())
     }
 
     fn extent(&self) -> Result<Extent, Failure> {
@@ -200,10 +200,8 @@ impl Replica for Led {
         max_bytes: usize,
         isolation: Isolation,
     ) -> Result<Batches, Failure> {
-        let (now, is_committed) = (
-            self.dispatch.clock.now(),
-            isolation == Isolation::ReadCommitted,
-        );
+        let now = self.dispatch.clock.now();
+        let is_committed = isolation == Isolation::ReadCommitted;
         let read = (self.partition).read_batches(now, Offset(offset), max_bytes, is_committed);
         let (list, next) = read
             .map_err(failure)

@@ -9,6 +9,7 @@ mod own;
 
 use std::{borrow::Cow, collections::BTreeMap};
 
+use ottla_config::TopicConfig;
 use ottla_metadata::{
     Refusal as ControllerRefusal,
     commands::{AlterConfigs, ConfigChange, ConfigOperation, IncrementalAlterConfigs},
@@ -28,11 +29,13 @@ use ottla_types::{
     loss::Loss,
     rollback::Rollback,
     system_topics::RESTORE_SOURCE,
+    text::Escaped,
 };
 
 use self::check::{Key, check};
 use crate::{
-    admission::Admitted,
+    admission::{Admitted, Operation, Resource},
+    context::stored_config,
     partitions::Output,
     request::{
         CONTROLLER_TIMEOUT_MS, Call, Outcome, Refusal, Reply, code_and_message, config_changes,
@@ -172,6 +175,31 @@ fn admit_losses(
     has_only_losses.then(|| call.access().as_alternative().broker(()).ok())?
 }
 
+/// Checks the right to deliver the records that `topic` already has, which the schema validation of `target` has not seen.
+fn admit_unvalidated(call: &Call<'_>, topic: &str, target: &str) -> Result<(), ControllerRefusal> {
+    let image = call.node.image();
+    let settings = stored_config(&image, ConfigKind::TOPIC, target);
+    let takes_all = image.topics().by_name(target).is_some()
+        && TopicConfig::resolve(&call.node.config(), settings)
+            .is_ok_and(|it| !it.schema_validation.is_on());
+    if target.is_empty()
+        || takes_all
+        || call
+            .access()
+            .allows(Operation::AlterConfigs, Resource::Topic(target))
+    {
+        return Ok(());
+    }
+    let [topic, target] = [topic, target].map(Escaped);
+    let message = format!(
+        "The records in {topic} have not passed any schema validation of {target}, so delivering them needs the right AlterConfigs on {target}."
+    );
+    Err(ControllerRefusal::new(
+        ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+        message,
+    ))
+}
+
 /// Checks the rights for the internal settings of a topic. `parts` returns the key, operation and value of an entry.
 ///
 /// Many tools send all settings back after changing one. So an entry that repeats the stored value needs no right. It is
@@ -196,6 +224,9 @@ fn admit_settings<T>(
         };
         if !is_repeated {
             access.topic_setting(topic, key, value)?;
+        }
+        if !is_repeated && key == TARGET {
+            admit_unvalidated(call, topic, value.unwrap_or_default().trim())?;
         }
         // A resume starts the delivery, as naming the target does.
         if !is_repeated

@@ -7,7 +7,9 @@ use std::{
 
 pub(super) use ottla_types::held_retention::UNLIMITED;
 use ottla_types::{
-    TopicId, Uuid, delivery,
+    TopicId, Uuid,
+    cluster_mirror::{LINK, RESTORED},
+    delivery,
     extensions::Right,
     held_retention::{self, UPLOAD_AT_ONCE},
     system_topics::{self, OwnSetting},
@@ -219,6 +221,7 @@ pub(super) fn final_settings(original: &Settings, defaults: &Map) -> Map {
     // The original may still deliver the same records.
     if settings.contains_key(delivery::TARGET) {
         settings.insert(delivery::PAUSED.to_owned(), "true".to_owned());
+        settings.insert(LINK.to_owned(), RESTORED.to_owned());
     }
     settings
 }

@@ -9,7 +9,7 @@ use ottla_records::{
 };
 use ottla_types::{
     Offset, ProducerEpoch, ProducerId, SplitMix64, TopicPartition, Uuid,
-    delivery::{AT, Delays, ID, IN},
+    delivery::{AT, Delays, ID, IN, POSITION},
 };
 use parking_lot::Mutex;
 
@@ -187,13 +187,17 @@ fn terms(delay: i64) -> Terms {
         mode: Mode::Active,
         obstacle: None,
         failover_ms: None,
+        is_failover: false,
     }
 }
 
 fn catch_up(schedule: &mut Schedule, log: &Log, capacity: usize) {
     let extent = log.extent().unwrap();
+    let mut scans = 0;
     while schedule.needs_scan(extent.stable) {
         schedule.scan(log, capacity).unwrap();
+        scans += 1;
+        assert!(scans < 100_000, "the passes make no progress");
     }
     schedule.look_ahead(log, extent.end).unwrap();
 }
@@ -310,7 +314,7 @@ impl World {
             assert!(status.count == count || status.is_upper_bound && status.count > count);
             assert_eq!(status.next_due_ms, expected.first().map(|it| it.due));
             assert_eq!(
-                round.is_some(),
+                round.as_ref().is_some_and(|it| !it.records.is_empty()),
                 expected.first().is_some_and(|it| it.due <= self.now_ms)
             );
         }
@@ -378,7 +382,7 @@ fn each_record_is_delivered_once_and_in_order_through_restarts_and_jumps_of_the_
                 90..92 => world.delay = world.below(200),
                 92..96 => world.schedule = None,
                 _ => {
-                    let first = world.schedule.as_mut().map(Schedule::update_first);
+                    let first = world.schedule.as_mut().map(Schedule::needed_from);
                     first.iter().for_each(|it| world.log.trim(*it, 0).unwrap());
                 }
             }
@@ -391,6 +395,68 @@ fn each_record_is_delivered_once_and_in_order_through_restarts_and_jumps_of_the_
         assert_eq!(world.waiting(), BTreeSet::new(), "seed {seed}");
         assert!(world.delivered.len() > 50, "seed {seed}");
     }
+}
+
+/// Appends a record with these headers. An empty `value` stands for null.
+fn append(log: &Log, value: &[u8], headers: &[(&str, &str)]) {
+    let headers = headers.iter().map(|(name, value)| Header {
+        key: name.as_bytes(),
+        value: Some(value.as_bytes()),
+    });
+    let mut builder = BatchBuilder::new();
+    builder.append(&RecordDraft {
+        timestamp: START_MS,
+        key: None,
+        value: Some(value).filter(|it| !it.is_empty()),
+        headers: &Vec::from_iter(headers),
+    });
+    log.append(builder, None);
+}
+
+const ALL: Limits = Limits {
+    records: usize::MAX,
+    bytes: usize::MAX,
+};
+
+#[test]
+fn a_window_that_cancellations_empty_is_filled_with_later_records() {
+    let log = Log::new(1);
+    append(&log, b"v", &[(IN, "20d")]);
+    for value in [&b"v"[..], b""] {
+        (0..40).for_each(|id| append(&log, value, &[(IN, "1h"), (ID, &id.to_string())]));
+    }
+    (0..20).for_each(|_| append(&log, b"v", &[(IN, "25d")]));
+    append(&log, b"v", &[(IN, "1s")]);
+    let mut schedule = Schedule::open(&log, &terms(0)).unwrap();
+    catch_up(&mut schedule, &log, 3);
+    assert_eq!(schedule.waiting().next_due_ms, Some(START_MS + 1000));
+}
+
+#[test]
+fn a_copy_has_a_position_before_the_first_delivery_and_marks_its_repeats() {
+    let (log, terms) = (Log::new(1), terms(3000));
+    append(&log, b"old data", &[(POSITION, "")]);
+    let mut schedule = Schedule::open(&log, &terms).unwrap();
+    catch_up(&mut schedule, &log, 10);
+    assert_eq!(schedule.waiting().count, 1, "a header alone is no position");
+    let round = schedule.next_round(START_MS, ALL).unwrap();
+    assert!(round.records.is_empty());
+    let batch = Position::batch(&round.position.encode().unwrap(), START_MS);
+    let offset = log.append(batch, Some(SERVICE));
+    log.end(SERVICE, true);
+    schedule.finish(round, offset);
+    catch_up(&mut schedule, &log, 10);
+    assert_eq!(schedule.needed_from(), 0);
+    assert!(!schedule.needs_position());
+
+    let (copy, mut terms) = (log.mirrored(), terms);
+    terms.delays.fixed_ms = None;
+    let mut schedule = Schedule::open(&copy, &terms).unwrap();
+    catch_up(&mut schedule, &copy, 10);
+    assert_eq!(schedule.waiting().next_due_ms, Some(START_MS + 3000));
+    schedule.activate(&terms, START_MS + 5000, 2);
+    let round = schedule.next_round(START_MS + 5000, ALL).unwrap();
+    assert_eq!(round.position.takeover.unwrap().count, 1);
 }
 
 #[test]

@@ -113,7 +113,8 @@ fn die(io: &Io, exception: &Exception) -> i32 {
 fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: Io) -> i32 {
     if settings.cancels {
         // This line gets the key and the id, and loses its value.
-        (io.input, io.interactive) = (Box::new(&b"\n"[..]), false);
+        io.input = Box::new(&b"\n"[..]);
+        io.interactive = false;
     }
     let input = std::mem::replace(&mut io.input, Box::new(std::io::empty()));
     let prompt = io.interactive.then(|| io.out.clone());
@@ -123,10 +124,11 @@ fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: 
         let prepare = async {
             // The checks come first, since loading the encoders may register a schema for the topic.
             let lacks_topic = preflight::check(settings, &retention, &io.err).await?;
-            let subject = preflight::check_delivery(settings, encoding.has_schema()).await?;
-            Ok::<_, Exception>((lacks_topic, encoding.load(&subject).await?))
+            let route = preflight::check_delivery(settings, encoding.has_schema()).await?;
+            let encoders = encoding.load(&route.schema_topic).await?;
+            Ok::<_, Exception>((lacks_topic, encoders, route.partitions))
         };
-        let (lacks_topic, encoders) = tokio::select! {
+        let (lacks_topic, encoders, partitions) = tokio::select! {
             prepared = Box::pin(prepare) => prepared?,
             code = signals.next() => return Ok(code),
         };
@@ -145,6 +147,7 @@ fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: 
             is_blocked: Cell::new(false),
             retention,
             lacks_topic: Cell::new(lacks_topic),
+            partitions,
         };
         let parser = Parser::new(settings, reader, encoders, &io.err);
         let input = match parser.checks_encoding() && !io.interactive {

@@ -25,7 +25,7 @@ use super::{
     produce_refusal::ProduceRefusal,
     progress::AppendTerms,
     schema_check::{SchemaCheck, SchemaOutcome, Schemas},
-    time_check::TimeCheck,
+    time_check::{TimeCheck, is_cancellation},
 };
 use crate::{
     context::NodeContext,
@@ -215,7 +215,10 @@ impl Partition {
             let mut check =
                 (validation.is_on()).then(|| SchemaCheck::new(schemas, topic, validation));
             let visit = |index, record: &RecordView<'_>| {
-                keys.iter_mut().for_each(|it| it.visit(index, record));
+                // A cancellation may go to all partitions, since the key's may have changed.
+                if times.is_none() || !is_cancellation(record) {
+                    keys.iter_mut().for_each(|it| it.visit(index, record));
+                }
                 times.iter_mut().for_each(|it| it.visit(index, record));
                 check.iter_mut().for_each(|it| it.visit(index, record));
             };

@@ -8,7 +8,7 @@ use ottla_config::{SchemaValidation, TimestampType, TopicConfig};
 use ottla_metadata::state::ConfigKind;
 use ottla_records::{RecordView, validate::ValidatedBatch};
 use ottla_types::{
-    ErrorCode, Now, Saturate,
+    ErrorCode, Now,
     delivery::{Delays, Label, Outline},
     repartition::Partitioner,
 };
@@ -18,6 +18,14 @@ use crate::context::{NodeContext, stored_config};
 
 /// The most bytes that a delivery adds to a record: the header of its batch, and headers of its own.
 const COPY_OVERHEAD: usize = 192;
+
+fn label<'a>(record: &RecordView<'a>) -> Label<'a> {
+    Label::read(record.headers.map(|it| (it.key, it.value)))
+}
+
+pub(super) fn is_cancellation(record: &RecordView<'_>) -> bool {
+    record.value.is_none() && label(record).id.is_some()
+}
 
 /// The check of one batch.
 pub(super) struct TimeCheck {
@@ -84,8 +92,6 @@ impl TimeCheck {
     }
 
     fn check(&self, record: &RecordView<'_>) -> Result<(), (ErrorCode, String)> {
-        let label = Label::read(record.headers.map(|it| (it.key, it.value)));
-        let is_cancellation = label.id.is_some() && record.value.is_none();
         let outline = Outline {
             timestamp: match self.uses_append_time {
                 true => self.now_ms,
@@ -96,21 +102,18 @@ impl TimeCheck {
         };
         (self
             .delays
-            .check(label, outline, self.partitions, self.now_ms))
+            .check(label(record), outline, self.partitions, self.now_ms))
         .map_err(|mistake| (ErrorCode::INVALID_RECORD, mistake.to_string()))?;
         let (name, target) = (&self.delays.target, &self.target);
-        let limit: usize = target
-            .max_message_bytes
-            .min(target.segment_bytes)
-            .saturate();
-        if is_cancellation {
+        let limit = target.max_delivered_bytes();
+        if is_cancellation(record) {
             Ok(())
         } else if target.cleanup.compact && record.key.is_none() {
             let reason = format!("The record needs a key, since the target {name} is compacted.");
             Err((ErrorCode::INVALID_RECORD, reason))
         } else if record.size_in_bytes + COPY_OVERHEAD > limit {
             let reason = format!(
-                "Uncompressed, the delivered record may have {} bytes, but the target {name} accepts only {limit}.",
+                "Uncompressed, the delivered record may have {} bytes, but the target {name} is sure to accept only {limit}.",
                 record.size_in_bytes + COPY_OVERHEAD
             );
             Err((ErrorCode::MESSAGE_TOO_LARGE, reason))

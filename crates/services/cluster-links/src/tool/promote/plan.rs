@@ -6,6 +6,7 @@ use futures_util::future::join_all;
 use ottla_client::{AlterConfig, ClusterMetadata, ConfigResource};
 use ottla_types::{
     cluster_mirror::{MirrorState, STATE},
+    delivery::Delays,
     system_topics::DEFAULT_REGISTRY_TOPIC,
     text::counted,
 };
@@ -282,6 +283,18 @@ None => missing.push(&**name),
                     "{name}: The copy is {}, so schemas may be missing.",
                     copy.state.name()
                 )),
+            }
+        }
+        let is_copied = |name: &str| known.get(name).is_some_and(|it| it.state != State::Stopped);
+        for (name, topic) in &source.topics {
+            if let Some(Delays { target, .. }) = &topic.delays
+                && is_copied(name)
+                && is_copied(target)
+                && options.selects(name) != options.selects(target)
+            {
+                obstacles.push(format!(
+                    "{name}: It delivers to {target}, so promote both topics together."
+                ));
             }
         }
         let here = self.target.mirror_states(&missing).await;

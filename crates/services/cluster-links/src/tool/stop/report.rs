@@ -113,7 +113,8 @@ impl Tool<'_> {
                 self.say(format_args!(
                     "{name} delivers to {target} once it is open. The source may have delivered the overdue records already, so \
                      each gets the header {REPEAT}, and 'ottla topics describe {name}' counts them. If the source still runs, it \
-                     delivers all later records too."
+                     delivers all later records too. Records that the source has delivered are not delivered again, even if the copy \
+                     of {target} lacks them."
                 ));
             }
         }

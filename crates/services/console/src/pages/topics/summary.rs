@@ -82,7 +82,12 @@ pub(super) async fn figures(visit: Visit, Name(name): Name) -> Result<Response> 
     let problems = restore
         .into_iter()
         .chain(linking::closure(contents.mirror_state(&name)).map(str::to_owned))
-        .chain(delivery.iter().flat_map(|(_, it)| it.remarks(&name)))
+        .chain(
+            delivery
+                .iter()
+                .flat_map(|(_, it)| it.remarks(&name))
+                .map(|it| it.replace('`', "")),
+        )
         .chain(unhealthy)
         .chain(error.map(|it| format!("Some figures are unknown: {it}")));
     let figures = json!({

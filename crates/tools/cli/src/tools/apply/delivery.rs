@@ -57,14 +57,12 @@ pub(super) fn stand_in(plan: &Plan, change: &Change) -> Option<Change> {
             Action::CreateTopic(topic)
         }
         Action::Configure(phase, differences) => {
-            created(
-                plan,
-                differences
-                    .iter()
-                    .find(|it| it.key == TARGET)?
-                    .new
-                    .as_ref()?,
-            )?;
+            let target = differences.iter().find(|it| it.key == TARGET)?;
+            created(plan, target.new.as_ref()?)?;
+            if target.old.is_none() && differences.iter().all(|it| it.key != PAUSED) {
+                // The cluster refuses this change before it looks for the target.
+                return None;
+            }
             let pause = Difference {
                 key: PAUSED.to_owned(),
                 old: None,

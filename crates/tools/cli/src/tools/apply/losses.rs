@@ -7,7 +7,10 @@ use ottla_operations::{
     deleted::{self, DeletionPolicy},
     records::{Budget, Direction, Scan, Search, Stop, Topic},
 };
-use ottla_types::text::{Escaped, abridged, joined};
+use ottla_types::{
+    delivery::DELAY,
+    text::{Escaped, abridged, joined},
+};
 
 use super::{Job, change::Difference};
 use crate::{
@@ -112,6 +115,7 @@ fn of_value(key: &str, old: &str, new: &str) -> Option<&'static str> {
         }
         "cleanup.policy" if gains("compact") => "Compaction keeps only the last record of each key",
         "cleanup.policy" if gains("delete") => "Retention begins to delete old records",
+        DELAY if is_lower => "Records that wait with the fixed delay are delivered sooner",
         "remote.storage.enable" if gains("false") => "The records in remote storage are deleted",
         "unclean.leader.election.enable" if gains("true") => {
             "An unclean election can drop acknowledged records"

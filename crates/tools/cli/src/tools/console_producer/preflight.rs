@@ -3,10 +3,12 @@
 use std::{
     fs::File,
     io::{self, Seek as _, SeekFrom},
+    ops::Range,
     os::fd::AsFd as _,
 };
 
 use ottla_client::{Admin, ClientError, ErrorCode};
+use ottla_types::Saturate;
 
 use super::{
     lines::{Lines, unreadable},
@@ -55,18 +57,29 @@ pub(super) async fn check(
     Ok(is_new)
 }
 
-/// Refuses a time of delivery for an ordinary topic. Returns the topic after which the subjects of the schemas are named.
+/// The facts about the topic that matter if it is a waiting one.
+pub(super) struct Route {
+    /// The topic after which the subjects of the schemas are named.
+    pub(super) schema_topic: String,
+    /// The partitions that each get the record. Without any, the record goes to its own.
+    pub(super) partitions: Range<i32>,
+}
+
+/// Refuses a time of delivery for an ordinary topic.
 pub(super) async fn check_delivery(
     settings: &Settings,
     has_schema: bool,
-) -> Result<String, Exception> {
+) -> Result<Route, Exception> {
     let (name, timing) = (&*settings.topic, &settings.timing);
+    let mut route = Route {
+        schema_topic: name.to_owned(),
+        partitions: 0..0,
+    };
     if timing.is_empty() && !has_schema {
-        return Ok(name.to_owned());
+        return Ok(route);
     }
-    let metadata = Admin::new(settings.client.clone())
-        .describe_partitions(&[name.into()])
-        .await?;
+    let admin = Admin::new(settings.client.clone());
+    let metadata = admin.describe_partitions(&[name.into()]).await?;
     let topic = metadata.topics.get(name);
     if let Some(topic) =
         topic.filter(|it| it.error == ErrorCode::TOPIC_AUTHORIZATION_FAILED && !timing.is_empty())
@@ -75,7 +88,14 @@ pub(super) async fn check_delivery(
     }
     (timing.check_topic(name, topic.and_then(|it| it.delays.as_ref())))
         .map_err(|error| Exception::illegal_argument(error.to_string()))?;
-    Ok(topic.map_or(name, |it| it.schema_topic(name)).to_owned())
+    if let Some(topic) = topic {
+        topic.schema_topic(name).clone_into(&mut route.schema_topic);
+        // Another client's partitioner may have placed the waiting record, or the topic may have grown since.
+        if settings.cancels && settings.partition.is_none() {
+            route.partitions.end = topic.partitions.len().saturate();
+        }
+    }
+    Ok(route)
 }
 
 /// Standard input, if it is a regular file and so can be read twice. Only `ottla TOOL` is sure to read that of the process.

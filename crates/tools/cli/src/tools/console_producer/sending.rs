@@ -1,6 +1,6 @@
 //! Gives the records of the input to the producer, in order.
 
-use std::{cell::Cell, time::Duration};
+use std::{cell::Cell, ops::Range, time::Duration};
 
 use ottla_client::{Awaited, ClientError, FailedRecord, ProduceRecord, Producer};
 use ottla_records::{BatchView, Decompressor, Header};
@@ -33,6 +33,8 @@ pub(super) struct Sending<'a> {
     pub(super) retention: Retention,
     /// Whether the topic is still to be created. That waits for the first valid line, so that a refused load leaves nothing.
     pub(super) lacks_topic: Cell<bool>,
+    /// The partitions that each get every record. Without any, a record goes to its own.
+    pub(super) partitions: Range<i32>,
 }
 
 impl Sending<'_> {
@@ -97,7 +99,16 @@ impl Sending<'_> {
                 value: content.value.filter(|_| !self.settings.cancels),
                 headers: &headers,
             };
-            self.one(&record).await?;
+            if self.partitions.is_empty() {
+                self.one(&record).await?;
+            }
+            for partition in self.partitions.clone().map(Some) {
+                self.one(&ProduceRecord {
+                    partition,
+                    ..record
+                })
+                .await?;
+            }
         }
         self.passed.set(chunk.last_line);
         chunk.failure.map_or(Ok(()), Err)

@@ -287,6 +287,8 @@ pub(super) async fn delete(admin: &Admin, parsed: &Parsed, err: &Sink) -> Result
     let names: Vec<_> = topics.iter().map(|topic| topic.name.clone()).collect();
     if err.is_ottla() {
         Box::pin(usage::name_clients(admin, &names, err)).await;
+        let names = Vec::from_iter(names.iter().map(String::as_str));
+        Box::pin(delivery::name_undelivered(admin, &names, err)).await?;
     }
     if let Some(error) = first_error(admin.delete_topics(&names).await?) {
         return Err(error.into());

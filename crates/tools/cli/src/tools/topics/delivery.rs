@@ -11,7 +11,7 @@ use ottla_types::{
 };
 use serde_json::{Value, json};
 
-use crate::{args::options::Parsed, java::exception::Exception};
+use crate::{args::options::Parsed, io::Sink, java::exception::Exception};
 
 /// The wait for the leaders. One that has just failed must not hold the description up.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -37,6 +37,28 @@ pub(super) fn settings(parsed: &Parsed) -> Result<Vec<(String, String)>, Excepti
         (None, None) => {}
     }
     Ok(settings)
+}
+
+/// Names the waiting topics among `names` that have undelivered records, before a command deletes records.
+pub(super) async fn name_undelivered(
+    admin: &Admin,
+    names: &[&str],
+    err: &Sink,
+) -> Result<(), Exception> {
+    let metadata = admin
+        .describe_partitions(&Vec::from_iter(names.iter().map(|it| (*it).into())))
+        .await?;
+    let waiting = metadata.topics.iter().filter(|(_, it)| it.delays.is_some());
+    let waiting = Vec::from_iter(waiting.map(|(name, it)| (&**name, it.partitions.len())));
+    for (name, summary) in delivery::load(admin, &waiting, PATIENCE).await {
+        if summary.waiting > 0 || summary.unknown_partitions > 0 {
+            err.line(format_args!(
+                "warning: {name} has records that wait for their delivery ({}). Deleted records are not delivered.",
+                summary.waiting_text()
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// The waiting topics among the described ones, with their targets.

@@ -77,6 +77,7 @@ pub(super) async fn run(parsed: &Parsed, admin: &Admin, io: &Io) -> Result<i32, 
         "OFFSETS-TO-DELETE",
     ];
     io.out.text(columns::aligned(&headers, rows));
+    Box::pin(super::delivery::name_undelivered(admin, &[topic], &io.err)).await?;
     if !parsed.has("execute") {
         io.err
             .line("note: Without --execute, nothing is deleted. A trim cannot be undone.");
