@@ -62,7 +62,7 @@ def all_clients(apache, cache):
 
 def librdkafka(cache):
     """A Python that has librdkafka's package."""
-    return _pip(cache, ["confluent-kafka==2.16.2"])
+    return _pip(cache, ["confluent-kafka==2.17.0"])
 
 
 def kafka_python(cache):
@@ -72,7 +72,7 @@ def kafka_python(cache):
 
 def registry_python(cache):
     """A Python that has confluent-kafka's serializers, and the Protobuf compiler."""
-    return _pip(cache, ["confluent-kafka[avro,json,protobuf]==2.16.2", "grpcio-tools==1.86.1"], "registry")
+    return _pip(cache, ["confluent-kafka[avro,json,protobuf]==2.17.0", "grpcio-tools==1.86.1"], "registry")
 
 
 def browser_python(cache):
