@@ -14,8 +14,8 @@ from pathlib import Path
 from . import clients, process
 from .apache import HERE, Apache
 from .default_cluster import IDS, PATIENCE_S
-from .process import Failure, Skipped
 from .procedures import script
+from .process import Failure, Skipped
 from .servers import ApacheNode
 from .single_faults import hosts
 from .table import Table
