@@ -35,7 +35,7 @@ class Pair:
     """A target and its waiting topic, on a node of their own."""
 
     def __init__(self, node: OttlaNode, binary: Path) -> None:
-        from confluent_kafka import Producer
+        from confluent_kafka import Producer  # type: ignore[import-not-found]
 
         self._node, self._binary = node, binary
         self.tool("topics", "create", "jobs", "--partitions", "1")

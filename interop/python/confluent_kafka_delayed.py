@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable
 
-from confluent_kafka import KafkaException, Producer
+from confluent_kafka import KafkaException, Producer  # type: ignore[import-not-found]
 
 TIMEOUT_S = 60
 
