@@ -39,6 +39,10 @@ fn refuse<T>(message: String) -> Result<T, Refusal> {
     Err(Refusal::new(ErrorCode::POLICY_VIOLATION, message))
 }
 
+fn invalid<T>(message: String) -> Result<T, Refusal> {
+    Err(Refusal::new(ErrorCode::INVALID_CONFIG, message))
+}
+
 impl Controller {
     /// The number of partitions of a new topic that names none: that of its target, or else the default.
     pub(super) fn default_partitions(&self, topic: &NewTopic) -> i32 {
@@ -63,7 +67,7 @@ impl Controller {
         let Some(delays) = delays_in(next) else {
             let mut keys = [DELAY, MAX_DELAY, PAUSED].into_iter();
             return match keys.find(|key| changed.contains(key) && next.contains_key(*key)) {
-                Some(key) => refuse(format!("{key} has no effect without {TARGET}.")),
+                Some(key) => invalid(format!("{key} has no effect without {TARGET}.")),
                 None => self
                     .check_end_of_delivery(name, next, changed)
                     .map(|()| Vec::new()),
@@ -72,13 +76,13 @@ impl Controller {
         let owner = next.get(OWNER).map(String::as_str);
         let is_system = SystemTopic::named(name).or_else(|| SystemTopic::of(name, owner));
         if is_system.is_some() || is_work_topic(name) || role.is_some() {
-            return refuse(format!(
+            return invalid(format!(
                 "{name} cannot be a waiting topic, since it is a system topic or is being repartitioned."
             ));
         }
         if delays.fixed_ms > Some(delays.max_ms) {
             let limit = duration(delays.max_ms);
-            return refuse(format!(
+            return invalid(format!(
                 "{DELAY} must not exceed {MAX_DELAY}, which is {limit}."
             ));
         }

@@ -1,12 +1,11 @@
 //! The plan of a promote, and the obstacles that can be known before the source is sealed.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use futures_util::future::join_all;
-use ottla_client::{AlterConfig, ClusterMetadata, ConfigResource};
+use ottla_client::{Admin, AlterConfig, ClusterMetadata, ConfigResource};
 use ottla_types::{
     cluster_mirror::{MirrorState, STATE},
-    delivery::Delays,
     system_topics::DEFAULT_REGISTRY_TOPIC,
     text::counted,
 };
@@ -285,18 +284,9 @@ None => missing.push(&**name),
                 )),
             }
         }
-        let is_copied = |name: &str| known.get(name).is_some_and(|it| it.state != State::Stopped);
-        for (name, topic) in &source.topics {
-            if let Some(Delays { target, .. }) = &topic.delays
-                && is_copied(name)
-                && is_copied(target)
-                && options.selects(name) != options.selects(target)
-            {
-                obstacles.push(format!(
-                    "{name}: It delivers to {target}, so promote both topics together."
-                ));
-            }
-        }
+        let copies = status.topics.iter().filter(|it| it.state != State::Stopped);
+        let copies = Vec::from_iter(copies.map(|it| Arc::from(&*it.name)));
+        obstacles.extend(separated(&promotion.source, &copies, options).await?);
         let here = self.target.mirror_states(&missing).await;
         let states = states_of(&promotion.source, &missing).await?;
         for (name, own) in missing.into_iter().zip(here) {
@@ -336,6 +326,31 @@ None => missing.push(&**name),
             .await;
         Ok(obstacles)
     }
+}
+
+/// A sentence for each waiting topic among the `copies` that would be promoted apart from its target.
+async fn separated(
+    source: &Admin,
+    copies: &[Arc<str>],
+    options: &Switch,
+) -> Result<Vec<String>, Failure> {
+    if copies.iter().all(|it| options.selects(it)) {
+        return Ok(Vec::new());
+    }
+    let described = source.describe_partitions(copies).await;
+    let topics = described
+        .context_at(source, "look for waiting topics")?
+        .topics;
+    let pairs = topics
+        .iter()
+        .filter_map(|(name, it)| Some((name, &it.delays.as_ref()?.target)));
+    let separated = pairs.filter(|(name, target)| {
+        topics.contains_key(*target) && options.selects(name) != options.selects(target)
+    });
+    let sentences = separated.map(|(name, target)| {
+        format!("{name}: It delivers to {target}, so promote both topics together.")
+    });
+    Ok(sentences.collect())
 }
 
 /// A sentence for the first topic that an Ottla source would refuse to seal.
