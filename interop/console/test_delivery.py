@@ -27,11 +27,9 @@ def test_the_form_sets_a_time_and_the_summary_shows_what_waits(page: Page, clust
         expect(page.locator(f"[data-figure={figure}]")).to_contain_text(text)
     screenshot(page, "delivery-summary")
     page.set_viewport_size({"width": 375, "height": 800})
-    screenshot(page, "delivery-summary-phone")
     assert not overflows(page)
     expect(page.locator("[data-figure=deliversTo]")).to_have_css("font-size", "13px")
     page.goto("/topics/reminders-later/records/produce")
-    screenshot(page, "delivery-form-phone")
     assert not overflows(page)
 
     page.goto(f"/topics/{target}/records/produce")

@@ -120,7 +120,9 @@ def test_a_dead_voter_and_a_lost_quorum(split: SplitCluster, visit: Callable[...
 
     page.goto("/groups")
     expect(page.locator("#groups")).to_contain_text("Broker 2 does not answer")
-    expect(page.locator("#groups tbody tr")).to_contain_text([re.compile(r"at least \d+; 2 partitions unknown")])
+    # Without the quorum and its follower, a coordinator cannot confirm that it still leads, and so returns no offsets.
+    badge = page.locator("#groups tbody tr .badge", has_text="Incomplete")
+    expect(badge).to_have_attribute("title", re.compile("offsetFetch .* not the correct coordinator"))
     screenshot(page, "health-groups")
     page.goto("/topics?show=unhealthy")
     expect(page.locator("#topics tr", has_text="orders")).to_contain_text("2 offline")

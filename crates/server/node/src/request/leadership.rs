@@ -14,8 +14,8 @@ use crate::{
     partitions::Partition,
 };
 
-/// The time without new metadata and without a follower's fetch after which a coordinator may have been replaced. It is just below
-/// the 1.4 s after which a fast failover begins.
+/// The time without new metadata and without a follower's fetch after which a coordinator may have been replaced. It is the
+/// least time after which a fast failover begins.
 const SILENCE: Duration = Duration::from_millis(1400);
 
 /// The longest wait for the followers. A coordinator's writes wait as long by default.
