@@ -33,7 +33,7 @@ struct Copied {
 
 impl Copied {
     fn of(found: &Found<'_>) -> Self {
-        // With its id, a record that a consumer sends to a retry topic could replace another one there.
+        // The id is dropped, since a record that a consumer sends to a retry topic could replace another one there.
         // A time that no broker has checked may be malformed, and stays for the consumer to see.
         let dropped: &[&str] = match found.label().mistake {
             None => &[WRITTEN, REPEAT, ID, AT, IN],
@@ -79,7 +79,7 @@ pub(crate) fn build(
     now_ms: i64,
 ) -> Result<Vec<PreparedBatch>> {
     let (copies, codec) = collect(replica, round)?;
-    // The other half is room for a codec that enlarges its input.
+    // A batch takes half of the target's limit, since a codec may enlarge its input.
     let limit = BATCH_BYTES.min(replica.max_batch_bytes() / 2);
     let (mut batches, mut builder) = (Vec::new(), BatchBuilder::new());
     let mut written = (i64::MIN, String::new());

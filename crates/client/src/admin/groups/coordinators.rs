@@ -187,7 +187,7 @@ impl Admin {
     }
 }
 
-/// One FindCoordinator request, which goes to other brokers too if `first` hangs. Before version 4 it can ask about only one group.
+/// Sends FindCoordinator to `first`, and to other brokers if `first` hangs. Before version 4, a request has only one group.
 async fn find(
     cluster: &Cluster,
     first: &Arc<Connection>,
