@@ -139,7 +139,8 @@ impl Controller {
         next: &mut ConfigMap,
         changed: &[&str],
     ) -> Result<Vec<&'static str>, Refusal> {
-        let (mut added, is_named) = (Vec::new(), changed.contains(&TARGET));
+        let mut added = Vec::new();
+        let is_named = changed.contains(&TARGET);
         let rules = UNLIMITED.iter().chain(WAITING);
         for rule in rules.filter(|it| is_named || changed.contains(&it.key)) {
             let is_own = next.contains_key(rule.key);

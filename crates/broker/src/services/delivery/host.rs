@@ -50,7 +50,8 @@ impl NodeHost {
     }
 
     fn waiting_topics(&self) -> Waiting {
-        let (mut cached, image) = (self.cached.lock(), self.dispatch.node.image());
+        let mut cached = self.cached.lock();
+        let image = self.dispatch.node.image();
         // An idle cluster publishes new images too, which share these parts.
         if !std::ptr::eq(cached.image.topics(), image.topics())
             || !std::ptr::eq(cached.image.configs(), image.configs())
@@ -147,7 +148,8 @@ impl Replica for Led {
 
     fn terms(&self) -> Option<Terms> {
         self.extent().ok()?;
-        let (image, config) = (self.dispatch.node.image(), self.partition.config());
+        let image = self.dispatch.node.image();
+        let config = self.partition.config();
         let topic = image.topics().by_id(self.identity.topic_id)?;
         let delays = delivery::delays(&image, &topic.name)?;
         let link = image.configs().value(ConfigKind::TOPIC, &topic.name, LINK);
@@ -173,7 +175,8 @@ impl Replica for Led {
     }
 
     fn max_batch_bytes(&self) -> usize {
-        let (node, image) = (&self.dispatch.node, self.dispatch.node.image());
+        let node = &self.dispatch.node;
+        let image = self.dispatch.node.image();
         let target = delivery::delays(&image, &self.identity.partition.topic).map(|it| it.target);
         let own = target.and_then(|it| image.configs().topic(&it).cloned());
         // A target with an invalid setting gets each record alone.
@@ -212,7 +215,8 @@ impl Replica for Led {
 
     fn trim(&self, offset: i64, now_ms: i64) -> Result<(), Failure> {
         let kept_from = WallMs(now_ms.saturating_sub(self.partition.config().delete_retention_ms));
-        let (now, mut out) = (self.dispatch.clock.now(), Vec::new());
+        let now = self.dispatch.clock.now();
+        let mut out = Vec::new();
         let trimmed = (self.partition).trim_delivered(now, Offset(offset), kept_from, &mut out);
         self.dispatch.carry_out(out);
         trimmed

@@ -46,7 +46,8 @@ impl TimeCheck {
         context: &NodeContext,
         now: Now,
     ) -> Result<Option<Box<Self>>, ProduceRefusal> {
-        let (own, image) = (partition.config(), context.image());
+        let own = partition.config();
+        let image = context.image();
         let Some(delays) = own.delays.clone() else {
             return Ok(None);
         };
